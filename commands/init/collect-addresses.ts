@@ -25,6 +25,11 @@ export interface RoutedHost extends InventoryHost {
   readonly ssh: string;
 }
 
+export const withRoutes = (hosts: readonly InventoryHost[], routes: SshRoutes) =>
+  runConcurrently(hosts, initConcurrency, (host) =>
+    routes.routeTo(ansibleSshTarget(host)).then((route) => ({ host, route })),
+  );
+
 /** @param resolveElsewhere gets the names that this machine cannot resolve @throws Refusal if a name does not resolve */
 export async function findRoutes(
   hosts: readonly InventoryHost[],
@@ -32,12 +37,8 @@ export async function findRoutes(
   resolveElsewhere?: (name: string) => Promise<string | undefined>,
 ): Promise<RoutedHost[]> {
   const routes = new SshRoutes(settings);
-  const routed = await runConcurrently(hosts, initConcurrency, async (host) => ({
-    host,
-    route: await routes.routeTo(ansibleSshTarget(host)),
-  }));
   return Promise.all(
-    routed.map(async ({ host, route }) => {
+    (await withRoutes(hosts, routes)).map(async ({ host, route }) => {
       if ((route.through ?? route.proxyCommand) !== undefined) return { ...host, route, ssh: route.address };
       if (host.isWayUnknown) return { ...host, route: undefined, ssh: route.address };
       const { address: local, failure } = await resolveHost(route.address);

@@ -7,14 +7,14 @@ import { expandAnsiblePath, ansibleWorkFolders } from "../../providers/cluster/i
 import { filterKeys } from "../../providers/formats/collections.ts";
 import { quote } from "../../providers/formats/text/quote.ts";
 import { Refusal } from "../../providers/formats/text/refusal.ts";
-import { runConcurrently } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
 import { loadIdentity } from "../../providers/remote/ssh/private-key.ts";
 import { SshRoutes, hopsOf } from "../../providers/remote/ssh/route.ts";
 import type { SshSettings } from "../../providers/remote/ssh/settings.ts";
 import type { AnsibleLogIn } from "./ansible-log-in.ts";
+import { withRoutes } from "./collect-addresses.ts";
 import { portablePath } from "./files.ts";
-import { type InventoryHost, initConcurrency, ansibleSshTarget } from "./hosts.ts";
+import type { InventoryHost } from "./hosts.ts";
 
 export interface LogInChoice {
   readonly inventory: string;
@@ -98,12 +98,8 @@ async function withSshConfig(
   hosts: readonly InventoryHost[],
   config: true | string,
 ): Promise<InventoryHost[] | undefined> {
-  const routes = new SshRoutes({ config, become: false });
   try {
-    const routed = await runConcurrently(hosts, initConcurrency, async (host) => ({
-      host,
-      route: await routes.routeTo(ansibleSshTarget(host)),
-    }));
+    const routed = await withRoutes(hosts, new SshRoutes({ config, become: false }));
     const isConfigured = routed.some(({ route }) => hopsOf(route).some((hop) => hop.usesSshConfig));
     if (!isConfigured && !(await needsSshKeyLookup(hosts))) return undefined;
     return routed.map(({ host, route }) => withBastionUser(host, route.through?.user));

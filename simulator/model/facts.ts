@@ -84,10 +84,8 @@ export const memberStatusOf = (cluster: Cluster, { address, etcdData, sickness }
   memberId: etcdData?.member ?? "",
   leaderId: sickness === "partitioned" ? "0" : leaderSeenBy(cluster, etcdData),
   revision: String(etcdData?.log?.revision ?? 9000),
-  raftIndex: "80000",
   version: "3.2.32",
   dbSize: 25 * 2 ** 20,
-  errors: [],
 });
 
 function etcdFactsOf(cluster: Cluster, machine: Machine): EtcdFacts {

@@ -24,21 +24,16 @@ export interface EndpointStatus {
   readonly clusterId: string;
   readonly memberId: string;
   readonly leaderId: string;
-  /** The revision of the member's key-value store. Like `raftIndex`, it is a decimal number kept as a string. */
+  /** The revision of the member's key-value store. It is a decimal number kept as a string. */
   readonly revision: string;
-  readonly raftIndex: string;
   readonly version: string;
   /** The size of the member's database in bytes. */
   readonly dbSize: number;
-  readonly errors: string[];
 }
 
 /** One element of `endpoint hashkv -w json` (etcd 3.3 and later). */
 export interface EndpointHash {
-  readonly endpoint: string;
   readonly memberId: string;
-  /** The newest revision of the member's key-value store, as a decimal number. */
-  readonly revision: string;
   /** The hash of the data between the last compaction and the requested revision, as a decimal number. */
   readonly hash: string;
   /** The revision of the last compaction, or "-1". Two members' hashes are comparable only at the same compaction. */
@@ -52,19 +47,15 @@ export interface EndpointHealth {
   readonly detail: string;
 }
 
-/** The output of `etcdctl snapshot status`. `size` is in bytes in JSON, and rounded ("25 MB") otherwise. */
+/** The output of `etcdctl snapshot status -w json`. */
 export interface SnapshotStatus {
-  /** The snapshot's hash in lower-case hex. */
-  readonly hash: string;
   /** The etcd revision at which the snapshot was taken, as a decimal number. */
   readonly revision: string;
   readonly keys: number;
-  readonly size: string;
 }
 
 /** Formats a member id for etcdctl, as unpadded lower-case hex. @throws Refusal if it is not a 64-bit number */
-export function formatMemberId(decimalId: string | bigint): string {
-  const text = String(decimalId);
+export function formatMemberId(text: string): string {
   if (!/^\d{1,20}$/.test(text) || BigInt(text) >= 1n << 64n)
     throw new Refusal("output-unparsable", {
       summary: `etcdctl printed the id "${text}", but a decimal number of at most 64 bits was expected.`,
@@ -139,10 +130,8 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
       memberId: formatMemberId(textOrEmpty(header["member_id"])),
       leaderId: formatMemberId(textOrEmpty(status["leader"]) || "0"),
       revision: textOrEmpty(header["revision"]) || "0",
-      raftIndex: textOrEmpty(status["raftIndex"]) || "0",
       version: textOrEmpty(status["version"]),
       dbSize: Number(textOrEmpty(status["dbSize"]) || "0"),
-      errors: Array.isArray(status["errors"]) ? status["errors"].map(textOrEmpty) : [],
     };
   });
 }
@@ -162,9 +151,7 @@ export function parseHashKv(json: string): EndpointHash[] {
     if (textOrEmpty(entry["Endpoint"]) === "" || !/^\d{1,10}$/.test(hash) || !/^-?\d{1,19}$/.test(compactedAt))
       return refuseOutput("endpoint hashkv", json.trim());
     return {
-      endpoint: textOrEmpty(entry["Endpoint"]),
       memberId: formatMemberId(textOrEmpty(header["member_id"])),
-      revision: textOrEmpty(header["revision"]) || "0",
       hash,
       compactRevision: compactedAt,
     };
@@ -188,23 +175,15 @@ export function parseAlarms(stdout: string): { memberId: string; alarm: string }
   });
 }
 
-/** Parses `snapshot status` as JSON or as `hash, revision, keys, size`. @throws Refusal for any other format */
+/** Parses `snapshot status -w json`. @throws Refusal for any other format */
 export function parseSnapshotStatus(stdout: string): SnapshotStatus {
   const outputText = stdout.trim();
-  if (outputText.startsWith("{")) return parseSnapshotJson(outputText);
-  const [, hash, revision, keys, size] = /^([0-9a-f]{1,8}), (\d+), (\d+), (\S.*)$/i.exec(outputText) ?? [];
-  if (hash === undefined || revision === undefined || size === undefined)
-    return refuseOutput("snapshot status", outputText);
-  return { hash: hash.toLowerCase(), revision, keys: Number(keys), size };
-}
-
-function parseSnapshotJson(outputText: string): SnapshotStatus {
   const status = fieldsOf(parseExactJson(outputText, "snapshot status"));
   const [hash, revision, keys, size] = ["hash", "revision", "totalKey", "totalSize"].map((name) =>
     textOrEmpty(status[name]),
   );
   if (!hash || !revision || !keys || !size) return refuseOutput("snapshot status", outputText);
-  return { hash: formatMemberId(hash), revision, keys: Number(keys), size };
+  return { revision, keys: Number(keys) };
 }
 
 /**

@@ -48,7 +48,7 @@ function surveyedMember(
   return {
     id: memberIdOf(n),
     url,
-    status: { ...base, clusterId: "1", leaderId: memberIdOf(0), raftIndex: "1", version, dbSize: 1, errors: [] },
+    status: { ...base, clusterId: "1", leaderId: memberIdOf(0), version, dbSize: 1 },
     hash: hash === "none" ? "none" : none ? undefined : hashed,
     seen: "",
   };

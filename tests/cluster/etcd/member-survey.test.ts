@@ -44,9 +44,7 @@ describe("endpoint hashkv", () => {
       parseHashKv(`${hashJson("8e9e05c52164694d", 4294967295, 9007199254740992, "18014398509481985")}\n`),
       [
         {
-          endpoint: "https://10.0.0.1:2379",
           memberId: "8e9e05c52164694d",
-          revision: "18014398509481985",
           hash: "4294967295",
           compactRevision: "9007199254740992",
         },

@@ -111,10 +111,8 @@ describe("parseMasterFacts", () => {
       memberId: memberIdOf(1),
       leaderId: memberIdOf(0),
       revision: "9007199254741001",
-      raftIndex: "80001",
       version: "3.2.32",
       dbSize: 25165824,
-      errors: [],
     });
   });
 

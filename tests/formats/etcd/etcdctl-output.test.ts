@@ -112,7 +112,7 @@ for (const [output, message] of WRONG_LISTS) {
 }
 
 test("parses endpoint status of 3.2 without rounding, and reports a missing leader as 0", () => {
-  const common = { version: "3.2.32", dbSize: 25165824, errors: [] };
+  const common = { version: "3.2.32", dbSize: 25165824 };
   assert.deepEqual(etcdctl.parseEndpointStatus(fixture("v3.2-endpoint-status.json")), [
     {
       endpoint: "https://192.168.55.8:2379",
@@ -120,7 +120,6 @@ test("parses endpoint status of 3.2 without rounding, and reports a missing lead
       memberId: "91bc3c398fb3c146",
       leaderId: "ed4d2d8e7e88f599",
       revision: "9223372036854775807",
-      raftIndex: "9007199254740993",
       ...common,
     },
     {
@@ -129,19 +128,17 @@ test("parses endpoint status of 3.2 without rounding, and reports a missing lead
       memberId: "5ee0b4528001",
       leaderId: "0",
       revision: "0",
-      raftIndex: "8",
       ...common,
     },
   ]);
 });
 
-test("parses endpoint status of 3.4 without changing digits inside strings", () => {
+test("parses endpoint status of 3.4", () => {
   const [status, ...more] = etcdctl.parseEndpointStatus(fixture("v3.4-endpoint-status.json"));
   assert.deepEqual(more, []);
   assert.equal(status?.memberId, "91bc3c398fb3c146");
   assert.equal(status.leaderId, status.memberId);
   assert.equal(status.revision, "18014398509481985");
-  assert.deepEqual(status.errors, ['memberID:10501334649042878790 alarm:NOSPACE "x" 123']);
 });
 
 test("accepts an empty endpoint status, and refuses an invalid one", () => {
@@ -151,17 +148,17 @@ test("accepts an empty endpoint status, and refuses an invalid one", () => {
   }
 });
 
-test("preserves every 64-bit id and revision in endpoint status", () => {
+test("preserves every 64-bit id and revision in endpoint status, and the digits inside strings", () => {
   const u64 = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
   fc.assert(
-    fc.property(u64, u64, u64, fc.string(), (id, leader, revision, error) => {
-      const json = `[{"Endpoint":"h:1","Status":{"header":{"member_id":${id},"revision": ${revision}},"leader":${leader},"errors":[${JSON.stringify(error)}]}}]`;
+    fc.property(u64, u64, u64, fc.string(), (id, leader, revision, version) => {
+      const json = `[{"Endpoint":"h:1","Status":{"header":{"member_id":${id},"revision": ${revision}},"leader":${leader},"version":${JSON.stringify(version)}}}]`;
       const [status] = etcdctl.parseEndpointStatus(json);
       assert.deepEqual(
-        [status?.memberId, status?.leaderId, status?.revision, status?.errors],
-        [id.toString(16), leader.toString(16), String(revision), [error]],
+        [status?.memberId, status?.leaderId, status?.revision, status?.version],
+        [id.toString(16), leader.toString(16), String(revision), version],
       );
-      assert.equal(etcdctl.formatMemberId(id), id.toString(16));
+      assert.equal(etcdctl.formatMemberId(String(id)), id.toString(16));
     }),
     { numRuns: samples(2000) },
   );
@@ -205,19 +202,11 @@ test("parses the alarm list", () => {
 });
 
 test("parses snapshot status", () => {
-  assert.deepEqual(etcdctl.parseSnapshotStatus(fixture("v3-snapshot-status.txt")), {
-    hash: "fe01cf57",
-    revision: "10",
-    keys: 7,
-    size: "2.1 MB",
-  });
   assert.deepEqual(etcdctl.parseSnapshotStatus(fixture("v3-snapshot-status.json")), {
-    hash: "fe01cf57",
     revision: "9007199254740993",
     keys: 7,
-    size: "2101248",
   });
-  for (const wrong of ["", "{}", "fe01cf57, 10", "Error: x"])
+  for (const wrong of ["", "{}", fixture("v3-snapshot-status.txt"), "Error: x"])
     assert.throws(() => etcdctl.parseSnapshotStatus(wrong), refusal(/snapshot status/), wrong);
 });
 

@@ -3,6 +3,7 @@
  * `ctlv3/command/printer*.go`). The 64-bit ids are kept as unpadded hex strings, as `member remove` takes them, and
  * revisions as decimal strings. Only parsed output is trusted: exit code 0 does not mean that a member is healthy.
  */
+import { valueAt } from "../collections.ts";
 import { escapeControls } from "../text/quote.ts";
 import { Refusal } from "../text/refusal.ts";
 
@@ -117,21 +118,17 @@ function member(id: string, name = "", peers = "", clients = "", started: boolea
  */
 export function parseEndpointStatus(json: string): EndpointStatus[] {
   const outputText = trimmedLines(json).find((line) => line.startsWith("[") || line === "null") ?? json;
-  const list = parseExactJson(outputText, "endpoint status") ?? [];
-  if (!Array.isArray(list)) throw unparsableOutput("endpoint status", "The output is not a list of endpoints.");
-  return list.map((element: unknown) => {
-    const entry = fieldsOf(element);
-    const status = fieldsOf(entry["Status"]);
-    const header = fieldsOf(status["header"]);
-    if (textOrEmpty(entry["Endpoint"]) === "") return refuseOutput("endpoint status", json.trim());
+  return parseEndpointList(outputText, "endpoint status").map((entry) => {
+    const status = (...path: string[]): string => textAt(entry, "Status", ...path);
+    if (textAt(entry, "Endpoint") === "") return refuseOutput("endpoint status", json.trim());
     return {
-      endpoint: textOrEmpty(entry["Endpoint"]),
-      clusterId: formatMemberId(textOrEmpty(header["cluster_id"]) || "0"),
-      memberId: formatMemberId(textOrEmpty(header["member_id"])),
-      leaderId: formatMemberId(textOrEmpty(status["leader"]) || "0"),
-      revision: textOrEmpty(header["revision"]) || "0",
-      version: textOrEmpty(status["version"]),
-      dbSize: Number(textOrEmpty(status["dbSize"]) || "0"),
+      endpoint: textAt(entry, "Endpoint"),
+      clusterId: formatMemberId(status("header", "cluster_id") || "0"),
+      memberId: formatMemberId(status("header", "member_id")),
+      leaderId: formatMemberId(status("leader") || "0"),
+      revision: status("header", "revision") || "0",
+      version: status("version"),
+      dbSize: Number(status("dbSize") || "0"),
     };
   });
 }
@@ -141,20 +138,14 @@ export function parseEndpointStatus(json: string): EndpointStatus[] {
  * @throws Refusal if the text is not the expected JSON, or an element lacks its member id or hash
  */
 export function parseHashKv(json: string): EndpointHash[] {
-  const list = parseExactJson(json, "endpoint hashkv") ?? [];
-  if (!Array.isArray(list)) throw unparsableOutput("endpoint hashkv", "The output is not a list of endpoints.");
-  return list.map((element: unknown) => {
-    const entry = fieldsOf(element);
-    const hashFields = fieldsOf(entry["HashKV"]);
-    const header = fieldsOf(hashFields["header"]);
-    const [hash, compactedAt] = [textOrEmpty(hashFields["hash"]), textOrEmpty(hashFields["compact_revision"]) || "0"];
-    if (textOrEmpty(entry["Endpoint"]) === "" || !/^\d{1,10}$/.test(hash) || !/^-?\d{1,19}$/.test(compactedAt))
+  return parseEndpointList(json, "endpoint hashkv").map((entry) => {
+    const [hash, compactRevision] = [
+      textAt(entry, "HashKV", "hash"),
+      textAt(entry, "HashKV", "compact_revision") || "0",
+    ];
+    if (textAt(entry, "Endpoint") === "" || !/^\d{1,10}$/.test(hash) || !/^-?\d{1,19}$/.test(compactRevision))
       return refuseOutput("endpoint hashkv", json.trim());
-    return {
-      memberId: formatMemberId(textOrEmpty(header["member_id"])),
-      hash,
-      compactRevision: compactedAt,
-    };
+    return { memberId: formatMemberId(textAt(entry, "HashKV", "header", "member_id")), hash, compactRevision };
   });
 }
 
@@ -178,10 +169,8 @@ export function parseAlarms(stdout: string): { memberId: string; alarm: string }
 /** Parses `snapshot status -w json`. @throws Refusal for any other format */
 export function parseSnapshotStatus(stdout: string): SnapshotStatus {
   const outputText = stdout.trim();
-  const status = fieldsOf(parseExactJson(outputText, "snapshot status"));
-  const [hash, revision, keys, size] = ["hash", "revision", "totalKey", "totalSize"].map((name) =>
-    textOrEmpty(status[name]),
-  );
+  const status = parseExactJson(outputText, "snapshot status");
+  const [hash, revision, keys, size] = ["hash", "revision", "totalKey", "totalSize"].map((key) => textAt(status, key));
   if (!hash || !revision || !keys || !size) return refuseOutput("snapshot status", outputText);
   return { revision, keys: Number(keys) };
 }
@@ -193,9 +182,9 @@ export function parseSnapshotStatus(stdout: string): SnapshotStatus {
  */
 export function parseKeyCount(stdout: string): { revision: string; count: number } {
   const json = trimmedLines(stdout).find((line) => line.startsWith("{")) ?? "";
-  const response = fieldsOf(parseExactJson(json, "get"));
-  const revision = textOrEmpty(fieldsOf(response["header"])["revision"]);
-  const count = textOrEmpty(response["count"]) || "0";
+  const response = parseExactJson(json, "get");
+  const revision = textAt(response, "header", "revision");
+  const count = textAt(response, "count") || "0";
   if (revision === "" || !/^\d{1,15}$/.test(count))
     throw unparsableOutput("get", `The output has no ${revision === "" ? "revision" : "valid key count"}.`);
   return { revision, count: Number(count) };
@@ -226,11 +215,14 @@ function parseExactJson(json: string, command: string): unknown {
   }
 }
 
-function fieldsOf(value: unknown): Record<string, unknown> {
-  return typeof value === "object" && value !== null ? { ...value } : {};
+function parseEndpointList(json: string, command: string): unknown[] {
+  const list = parseExactJson(json, command) ?? [];
+  if (!Array.isArray(list)) throw unparsableOutput(command, "The output is not a list of endpoints.");
+  return list;
 }
 
-function textOrEmpty(value: unknown): string {
+function textAt(root: unknown, ...path: string[]): string {
+  const value = valueAt(root, path);
   return typeof value === "string" ? value : "";
 }
 

@@ -47,14 +47,11 @@ export interface MemberRemoval {
   readonly after: QuorumState;
 }
 
-/** Whether and in which order members may be removed. On "refuse", `removals` and `order` are empty. */
+/** Whether and in which order members may be removed. */
 export interface RemovalDecision {
-  readonly verdict: "go" | "refuse";
+  /** Empty if there is a reason to refuse. */
   readonly removals: readonly MemberRemoval[];
-  readonly order: string[];
   readonly reasons: Refusal[];
-  /** How many members may fail, before and after all removals. */
-  readonly tolerance: { readonly before: number; readonly after: number };
 }
 
 /** Returns the number of votes that a commit needs in a cluster of `n` members. */
@@ -80,8 +77,7 @@ export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
   const { members, leaving, acknowledge, planned = [], hostNoun = "master" } = request;
   const leavingMembers = members.filter((member) => leaving.includes(member.name));
   const staying = members.filter((member) => !leaving.includes(member.name));
-  const tolerance = { before: quorumState(members).tolerance, after: quorumState(staying).tolerance };
-  if (leavingMembers.length === 0) return { verdict: "go", removals: [], order: [], reasons: [], tolerance };
+  if (leavingMembers.length === 0) return { removals: [], reasons: [] };
   const safestOrder = leavingMembers.toSorted((first, second) => removalRank(first) - removalRank(second));
   const removalOrder = safestOrder.toSorted(
     (first, second) => plannedPosition(planned, first) - plannedPosition(planned, second),
@@ -105,8 +101,7 @@ export function decideRemovals(request: MemberRemovalRequest): RemovalDecision {
     ...unsafeOrderRefusals(members, removalOrder, safestOrder),
     ...memberCountRefusals(remaining, hostNoun, acknowledge),
   ];
-  if (reasons.length > 0) return { verdict: "refuse", removals: [], order: [], reasons, tolerance };
-  return { verdict: "go", removals, order: removals.map(({ name }) => name), reasons, tolerance };
+  return { removals: reasons.length > 0 ? [] : removals, reasons };
 }
 
 export function quorumState(members: readonly Pick<ObservedMember, "started" | "healthy" | "learner">[]): QuorumState {

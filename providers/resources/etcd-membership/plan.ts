@@ -75,8 +75,8 @@ export const planMembership: Planner = (world, change) => {
   if (noHostLeaves(change)) return [];
   const etcdView = requireStayingEtcd(world, change, "the removal of an etcd member");
   const allMembers = observedMembers(world, change, etcdView.etcd);
-  const { verdict, reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
-  if (verdict === "refuse") throw Refusal.ofAll("removal-unsafe", reasons, "It is not safe to remove the etcd member.");
+  const { reasons, removals } = decideRemovals(memberRemovalInput(allMembers, change));
+  if (reasons.length > 0) throw Refusal.ofAll("removal-unsafe", reasons, "It is not safe to remove the etcd member.");
   const hostsWithoutMember = Object.keys(leavingAs(change, "etcd")).filter(
     (host) => !removals.some(({ name }) => name === host),
   );

@@ -7,6 +7,8 @@ import {
   faultTolerance,
   maxMemberLag,
   quorum,
+  quorumState,
+  type RemovalDecision,
   unverifiedQuorum,
 } from "../../../providers/cluster/etcd/quorum.ts";
 import { refusalTexts } from "../../../providers/formats/text/refusal.ts";
@@ -14,6 +16,9 @@ import { fc } from "../../support/fast-check.ts";
 import { samples } from "../../support/samples.ts";
 
 const BOTH_RISKS = ["below-three-masters", "even-members"];
+
+const orderOf = ({ removals }: RemovalDecision): string[] => removals.map(({ name }) => name);
+const goOrRefuse = ({ reasons }: RemovalDecision): string => (reasons.length > 0 ? "refuse" : "go");
 
 /**
  * Builds members from a spec such as `"a* b c! d?"`. The marks are: `*` leader, `!` unhealthy, `?` unstarted, `~`
@@ -73,7 +78,6 @@ for (const [spec, leaving, acknowledge, removals, before, after] of ACCEPTED) {
     const members = cluster(spec);
     const decision = decideRemovals({ members, leaving, acknowledge });
     assert.deepEqual(decision.reasons, []);
-    assert.equal(decision.verdict, "go");
     assert.deepEqual(
       decision.removals.map(
         (removal) => `${removal.name}: ${describeState(removal.before)} → ${describeState(removal.after)}`,
@@ -82,13 +86,14 @@ for (const [spec, leaving, acknowledge, removals, before, after] of ACCEPTED) {
     );
     assert.deepEqual(
       decision.removals.map(({ id }) => members.find((member) => member.id === id)?.name),
-      decision.order,
+      orderOf(decision),
     );
     assert.deepEqual(
-      decision.order,
+      orderOf(decision),
       removals.map((removal) => removal.charAt(0)),
     );
-    assert.deepEqual(decision.tolerance, { before, after });
+    const staying = members.filter(({ name }) => !leaving.includes(name));
+    assert.deepEqual([quorumState(members).tolerance, quorumState(staying).tolerance], [before, after]);
   });
 }
 
@@ -185,8 +190,7 @@ const REFUSED: [what: string, picture: string, leaving: string[], acknowledge: s
 for (const [what, spec, leaving, acknowledge, reasons] of REFUSED) {
   test(`refuses ${what}`, () => {
     const decision = decideRemovals({ members: cluster(spec), leaving, acknowledge });
-    assert.equal(decision.verdict, "refuse");
-    assert.deepEqual([decision.order, decision.removals], [[], []]);
+    assert.deepEqual(decision.removals, []);
     assert.equal(decision.reasons.length, reasons.length, refusalTexts(decision.reasons).join("\n"));
     for (const [index, reason] of reasons.entries()) assert.match(decision.reasons[index]?.message ?? "", reason);
   });
@@ -293,7 +297,7 @@ test("no other order has more fault tolerance at any step", () => {
           const exposed = tolerances.some((tolerance, n) => tolerance <= 0 && (removals[n]?.after.tolerance ?? 0) > 0);
           const without = tolerances.some((tolerance) => tolerance < 0);
           const planned = decideRemovals({ ...question, planned: order.map(({ name }) => name) });
-          assert.equal(planned.verdict, exposed || without ? "refuse" : "go");
+          assert.equal(goOrRefuse(planned), exposed || without ? "refuse" : "go");
           compared++;
         }
       },
@@ -305,8 +309,8 @@ test("no other order has more fault tolerance at any step", () => {
 
 test("refuses a planned order that would lose fault tolerance, and suggests the better order", () => {
   const question = { members: cluster("a* b c d e!"), leaving: ["d", "e"], acknowledge: [] };
-  assert.deepEqual(decideRemovals({ ...question, planned: ["e", "d"] }).order, ["e", "d"]);
-  assert.deepEqual(decideRemovals({ ...question, planned: ["e"] }).order, ["e", "d"]);
+  assert.deepEqual(orderOf(decideRemovals({ ...question, planned: ["e", "d"] })), ["e", "d"]);
+  assert.deepEqual(orderOf(decideRemovals({ ...question, planned: ["e"] })), ["e", "d"]);
   assert.deepEqual(refusalTexts(decideRemovals({ ...question, planned: ["d", "e"] }).reasons), [
     "It is not safe to remove d from etcd before e. Both members are being removed, and e is not healthy. If d is removed first, 3 of 4 members are healthy, and one more " +
       "failure breaks quorum. If e is removed first, etcd keeps quorum even if another member fails. Run `pulumi up` again. The new plan will use the safer order.",
@@ -326,7 +330,7 @@ test("suggests a member that the planned order has not removed by then", () => {
 
 test("accepts an unhealthy remaining member that is acknowledged as down", () => {
   const members = cluster("a* b c! d").map((each) => (each.healthy ? each : { ...each, down: true as const }));
-  assert.deepEqual(decideRemovals({ members, leaving: ["d"], acknowledge: [] }).order, ["d"]);
+  assert.deepEqual(orderOf(decideRemovals({ members, leaving: ["d"], acknowledge: [] })), ["d"]);
 });
 
 test("a quorum is unverified only if the members that could not be queried would complete it", () => {
@@ -342,15 +346,18 @@ test("accepts a lag of exactly the limit, and checks the lag only for remaining 
       ...each,
       revision: each.name === "b" ? String(2n ** 60n - lag) : String(2n ** 60n),
     }));
-  assert.equal(decideRemovals({ members: behind(maxMemberLag), leaving: ["d"], acknowledge: [] }).verdict, "go");
+  assert.equal(goOrRefuse(decideRemovals({ members: behind(maxMemberLag), leaving: ["d"], acknowledge: [] })), "go");
   assert.equal(
-    decideRemovals({ members: behind(maxMemberLag + 1n), leaving: ["d"], acknowledge: [] }).verdict,
+    goOrRefuse(decideRemovals({ members: behind(maxMemberLag + 1n), leaving: ["d"], acknowledge: [] })),
     "refuse",
   );
-  assert.equal(decideRemovals({ members: behind(maxMemberLag + 1n), leaving: ["b"], acknowledge: [] }).verdict, "go");
+  assert.equal(
+    goOrRefuse(decideRemovals({ members: behind(maxMemberLag + 1n), leaving: ["b"], acknowledge: [] })),
+    "go",
+  );
   // The revision of a member that is being removed also counts as the cluster's newest revision.
   assert.equal(
-    decideRemovals({ members: behind(-maxMemberLag - 1n), leaving: ["b"], acknowledge: [] }).verdict,
+    goOrRefuse(decideRemovals({ members: behind(-maxMemberLag - 1n), leaving: ["b"], acknowledge: [] })),
     "refuse",
   );
 });
@@ -375,9 +382,9 @@ test("for any cluster, removes dead members first and the leader last, or refuse
           revision: "",
         }));
         const leaving = members.filter((_, index) => list[index]?.leaves).map(({ name }) => name);
-        const { verdict, order, reasons } = decideRemovals({ members, leaving, acknowledge });
-        assert.equal(verdict === "refuse", reasons.length > 0);
-        if (verdict === "refuse" || leaving.length === 0) {
+        const decision = decideRemovals({ members, leaving, acknowledge });
+        const order = orderOf(decision);
+        if (goOrRefuse(decision) === "refuse" || leaving.length === 0) {
           assert.deepEqual(order, []);
           return;
         }
@@ -405,7 +412,7 @@ test("for any cluster, removes dead members first and the leader last, or refuse
 test("the decision does not depend on the order in which members are listed", () => {
   fc.assert(
     fc.property(fc.shuffledSubarray(cluster("a* b c d! e"), { minLength: 5 }), (members) => {
-      assert.deepEqual(decideRemovals({ members, leaving: ["a", "d"], acknowledge: [] }).order, ["d", "a"]);
+      assert.deepEqual(orderOf(decideRemovals({ members, leaving: ["a", "d"], acknowledge: [] })), ["d", "a"]);
     }),
   );
 });

@@ -535,7 +535,7 @@ describe("with several leaving members, dead members are removed first and the l
       assert.ok(isReachable(view) && view.etcd !== undefined);
       const members = observedMembers(world, change, view.etcd);
       assert.deepEqual(
-        decideRemovals({ members, leaving: leavingHostNames(change), acknowledge }).order,
+        decideRemovals({ members, leaving: leavingHostNames(change), acknowledge }).removals.map(({ name }) => name),
         order.map(master),
       );
       // The leader is removed last, and moves its leadership right before that.

@@ -14,7 +14,6 @@ interface ValuePart {
 }
 
 export interface Assignment {
-  readonly key: string;
   /** The 1-based line number. */
   readonly line: number;
   /** The offsets of the value in the file, including its quotes but not a trailing comment or line ending. */
@@ -231,7 +230,7 @@ function parseAssignment(line: ScannedLine, key: string): Assignment | undefined
     text: inner ?? all,
   }));
   const value = pieces.map((piece) => piece.text).join("");
-  return { key, line: line.number, start, end: start + sourceText.length, value, pieces };
+  return { line: line.number, start, end: start + sourceText.length, value, pieces };
 }
 
 function scanLines(text: string): ScannedLine[] {

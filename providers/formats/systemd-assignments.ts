@@ -66,5 +66,5 @@ export function systemdAssignment(text: string, key: string): Assignment | undef
     }).at(`line ${line}`);
   const value = valueMatch[1] ?? valueMatch[2] ?? valueMatch[3] ?? "";
   const quote = valueMatch[3] === undefined ? valueMatch[0].charAt(0) : "";
-  return { key, line, start, end: start + valueMatch[0].length, value, pieces: [{ quote, text: value }] };
+  return { line, start, end: start + valueMatch[0].length, value, pieces: [{ quote, text: value }] };
 }

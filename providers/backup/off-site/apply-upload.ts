@@ -52,8 +52,6 @@ export interface UploadResult {
   readonly location: string;
   readonly uploaded: string[];
   readonly deleted: string[];
-  /** The sets of other clusters in `location`. */
-  readonly foreign: string[];
 }
 
 interface UploadContext extends UploadRequest {
@@ -120,7 +118,7 @@ async function synchronize(context: UploadContext): Promise<UploadResult> {
   const { passed, damaged } = catalogue.drills.last;
   const mayDelete = damaged === undefined && (!settings.backup.drill || passed?.set === current);
   const deleted = mayDelete ? await deleteExpired(context, policy) : [];
-  return { location: store.location, uploaded, deleted, foreign };
+  return { location: store.location, uploaded, deleted };
 }
 
 const ownSetsOf = ({ store, catalogue }: UploadContext): OffSiteSet[] =>

@@ -16,7 +16,7 @@ const pureInRemote = [
   "providers/remote/ssh/known-hosts.ts",
   "providers/remote/fault-injection/faults.ts",
   "providers/remote/lock/{owner,script,status}.ts",
-  "providers/remote/record/{entries,journal-script,read,show}.ts",
+  "providers/remote/record/{entries,journal-script,operations,read,show}.ts",
 ];
 
 /** What is pure may not touch: it is data and text, and those need no world. node:crypto is there for its hashes. */
@@ -35,7 +35,7 @@ const effects = [
 ];
 /** Beside effects, and under the same roof: only each other, and what lies outside. */
 const neighbours = {
-  regex: "^\\./(?!(owner|entries|read)\\.ts$)|^\\.\\./(?!\\.\\./)",
+  regex: "^\\./(?!(owner|entries|operations|read)\\.ts$)|^\\.\\./(?!\\.\\./)",
   message: "this file is pure: effects live beside it",
 };
 const effectGlobals = ["process", "globalThis", "fetch", "performance", "console", "crypto"];

@@ -30,7 +30,8 @@ export function evidenceOf(
   // A backup-only run has no earlier attempts. It may fail every night for years because one host is down.
   const earlier = chosen.begin?.only === undefined ? runs.slice(0, runs.indexOf(chosen)) : [];
   for (const run of earlier.toReversed()) {
-    if (run.begin?.only !== undefined) continue;
+    const [stack, chosenStack] = [run.begin?.stack, chosen.begin?.stack];
+    if (run.begin?.only !== undefined || (stack && chosenStack && stack !== chosenStack)) continue;
     // The result of a run that is known only from the journals is unknown, so it counts as finished.
     const isOver = run.end?.result === "done" || run.fromJournals === true;
     if (isOver || !isSameRetirement(run, chosen)) break;
@@ -52,7 +53,7 @@ export function evidenceOf(
 /** Two attempts at one retirement have the same masters and etcd members, but their lists of nodes may differ. */
 function isSameRetirement({ begin: earlier }: RunSummary, { begin: later }: RunSummary): boolean {
   const hosts = (begin: RunSummary["begin"]): string => String([...(begin?.leaves ?? []), ...(begin?.members ?? [])]);
-  const arrivals = (begin: RunSummary["begin"]): string => String([begin?.returns, begin?.adds]);
+  const arrivals = (begin: RunSummary["begin"]): string => String([begin?.returns ?? begin?.replaces, begin?.adds]);
   if (hosts(earlier) !== hosts(later) || arrivals(earlier) !== arrivals(later)) return false;
   const [earlierNodes, laterNodes] = [earlier?.nodes ?? [], new Set(later?.nodes)];
   return (

@@ -259,6 +259,7 @@ export const ownCommandHelp = {
     what: "Show the audit record of the runs that changed something",
     description: [
       'Lists the runs, or the steps of one run, and verifies that the audit record was not altered. The result of a run is "done" (nothing failed), "failed", "interrupted", or "stopped because pulumi exited".',
+      "For each run, the record has the stack, the operation, the approved plan, the accepted risks, the project's commit and its author, and the CI job and its user.",
     ],
     options: {
       "<run>":
@@ -269,7 +270,8 @@ export const ownCommandHelp = {
       "--all": "Show everything, instead of only the newest 50 runs or the first 2,000 lines of a run.",
       "--html":
         "Print one run as an HTML page for auditors. Defaults to the newest run, not counting runs that only took a backup.",
-      "--output <file>": "Write the HTML page to this file instead of stdout.",
+      "--json": "Print all runs as JSON, or one run with its steps and commands.",
+      "--output <file>": "Write the HTML page or the JSON to this file instead of stdout.",
       "--archive <folder>": "Read the audit record from this folder instead of `backup.archive`.",
       ...stackHelp("Do not print the stack's name on stderr."),
     },

@@ -5,11 +5,12 @@ import { backupSetTime } from "../providers/backup/sets.ts";
 import { Catalogue } from "../providers/backup/store/catalogue.ts";
 import { type Ledger, isUnfinished, listOperations } from "../providers/engine/ledger/ledger.ts";
 import { type RequestedKind, requestsOf } from "../providers/engine/ledger/requests.ts";
+import { pluralize } from "../providers/engine/pages/layout.ts";
 import { checkSettings } from "../providers/formats/check-settings.ts";
 import { groupBy } from "../providers/formats/collections.ts";
 import type { Settings } from "../providers/formats/settings.ts";
-import { truncatedList } from "../providers/formats/text/quote.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
+import { operationsText, nameOperations } from "../providers/remote/record/operations.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { retirementReport } from "../providers/resources/retirement-report/resource.ts";
 import { projectFolder } from "./project.ts";
@@ -72,25 +73,13 @@ function parseHostSettings(configured: unknown, ...moreKeys: readonly string[]):
   });
 }
 
-const phrases: Readonly<Record<RequestedKind, (names: readonly string[]) => string>> = {
-  adoption: (names) => `adopt ${names.join(", ")}`,
-  addition: (names) => `add ${names.join(", ")}`,
-  return: (names) => `bring back ${names.join(", ")}`,
-  replacement: (names) => `keep the masters, with a new machine for ${names.join(", ")}`,
-  retirement: (names) => `retire ${names.join(", ")}`,
-  "member removal": (names) => `remove the etcd member of ${names.join(", ")}`,
-  rejoin: (names) => `join ${names.join(", ")} to etcd again`,
-  "node retirement": (names) =>
-    `retire ${names.length === 1 ? "the node" : `${names.length} nodes:`} ${truncatedList(names, 10)}`,
-};
-
 /**
  * @param first the ledger of Preflight, which is the first resource
  * @param last the ledger of the last resource, which has only the operations that a run has completed
  */
 export function describeRequests(first: Ledger | undefined, last: Ledger | undefined, settings: Settings): string {
-  const count = Object.keys(settings.masters).length;
-  if (first === undefined || last === undefined) return `adopt ${count} ${count === 1 ? "master" : "masters"}`;
+  const stays = Object.keys(settings.masters);
+  if (first === undefined || last === undefined) return `adopt ${pluralize(stays.length, "master")}`;
   const requests = requestsOf(first, settings);
   const requested = new Set(Object.values(requests).flat());
   const finished = new Set(listOperations(last).map(({ operation }) => operation.id));
@@ -101,9 +90,10 @@ export function describeRequests(first: Ledger | undefined, last: Ledger | undef
     )
     .filter(({ name, role }) => !requested.has(name) && !(role === "node" && name in settings.nodes));
   const resumedByKind = groupBy(resumed, ({ operation: { kind } }) => (kind === "reversal" ? "return" : kind));
-  const parts = (Object.keys(phrases) as RequestedKind[]).flatMap((kind) => {
-    const names = [...requests[kind], ...(resumedByKind.get(kind) ?? []).map(({ name }) => name)];
-    return names.length === 0 ? [] : phrases[kind](names.toSorted());
-  });
-  return parts.length > 0 ? parts.join("; ") : "keep the masters as they are";
+  const of = (kind: RequestedKind): string[] =>
+    [...requests[kind], ...(resumedByKind.get(kind) ?? []).map(({ name }) => name)].toSorted();
+  const removals = { leaves: of("retirement"), members: of("member removal"), nodes: of("node retirement") };
+  const returns = { returns: of("return"), replaces: of("replacement"), joins: of("rejoin") };
+  const hosts = { stays, ...removals, ...returns, adopts: of("adoption"), adds: of("addition") };
+  return operationsText(nameOperations(hosts, 10)) || "keep the masters as they are";
 }

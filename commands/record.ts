@@ -3,16 +3,18 @@ import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { foldLine, pluralize } from "../providers/engine/pages/layout.ts";
+import { filterKeys } from "../providers/formats/collections.ts";
 import type { Settings } from "../providers/formats/settings.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { expandHome } from "../providers/remote/machine/home.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
-import { type RecordedRun, type RunSummary, summarizeRecord } from "../providers/remote/record/read.ts";
+import { operationsOfRun } from "../providers/remote/record/operations.ts";
+import { type RecordedRun, type RunSummary, describeRunEnd, summarizeRecord } from "../providers/remote/record/read.ts";
 import { formatRunDetails, formatRunList } from "../providers/remote/record/show.ts";
 import { transcriptPathIn } from "../providers/remote/record/transcript.ts";
-import { printOrWrite, requireWritable } from "./command-line.ts";
+import { jsonText, printOrWrite, requireWritable } from "./command-line.ts";
 import { recordHtml } from "./documents/record-html.ts";
 import { type RecordSources, evidenceOf } from "./evidence.ts";
 import { optionParser } from "./options.ts";
@@ -35,7 +37,8 @@ const maxLines = 2000;
 type RecordOptions = ReturnType<typeof recordOptions>;
 
 export const recordOptions = optionParser("record", (options) => {
-  if (options.output !== undefined && !options.html) throw new Error("The option --output requires --html.");
+  if (options.output !== undefined && options.form === "text")
+    throw new Error("The option --output requires --html or --json.");
   return { ...options, run: options.operands[0] };
 });
 
@@ -83,7 +86,12 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
         ? "No run was found in the hosts' journals either. If you have a copy of the audit record, pass its folder with --archive."
         : "Add --journals to read the copies of the audit record in the hosts' journals.",
     });
-  const sources = { lines: concatLines(others.lines, lines), runs: all, unread: invalidLineCount, archive, journals };
+  const allLines = {
+    *[Symbol.iterator]() {
+      for (const part of [others.lines, lines]) yield* part;
+    },
+  };
+  const sources = { lines: allLines, runs: all, unread: invalidLineCount, archive, journals };
   const chosen = options.run === undefined ? undefined : findRun(all, options.run);
   if (options.run !== undefined && chosen === undefined)
     throw new Refusal("usage", {
@@ -94,16 +102,41 @@ export async function showRecordCommand(args: readonly string[]): Promise<number
     const newest = runs.findLast(({ begin }) => begin?.only !== "backup") ?? all.at(-1);
     return writeRunPage(sources, chosen ?? newest, options.output);
   }
-  if (all.length === 0 && journals === undefined) {
+  if (all.length === 0 && journals === undefined && !options.json) {
     printFolded([`The audit record (${path}) is empty: no run has changed anything yet.`]);
     return 0;
   }
   const runLines = chosen === undefined ? [] : linesOfRuns(sources.lines, [chosen]);
-  const shown = chosen === undefined ? newestRuns(all, options) : linesOfRun(withDetails(chosen, runLines), options);
-  printFolded(shown);
+  const details = chosen && withDetails(chosen, runLines);
   const verification = verifyRecord(chosen === undefined ? lines : chosen.fromJournals ? [] : runLines, journals);
-  printFolded([...describeUnreadLines(invalidLineCount), ...verification.lines]);
+  const notes = [...describeUnreadLines(invalidLineCount), ...verification.lines];
+  if (options.json) {
+    const listed = (details ? [details] : all).map(runAsJson);
+    printOrWrite(jsonText({ format: 1, ok: verification.good, notes, runs: listed }), options.output);
+  } else printFolded([...(details ? linesOfRun(details, options) : newestRuns(all, options)), ...notes]);
   return verification.good ? 0 : 1;
+}
+
+const jsonFields = `project stack plan confirmed savedPlan accepted commit author stackFile job ciUser
+  user sudo from machine program version`.split(/\s+/);
+
+function runAsJson(run: RunSummary | RecordedRun): object {
+  const merged = ({ begin, end }: { begin: object; end?: object }): object =>
+    filterKeys({ ...end, ...begin }, (key) => !["run", "kind", "state", "after"].includes(key));
+  return {
+    run: run.run,
+    started: run.begin?.at,
+    ended: run.end?.at,
+    result: describeRunEnd(run, isRunAlive(run)),
+    operations: operationsOfRun(run),
+    privateKeysSentTo: [...run.newMachines],
+    ...filterKeys({ ...run.begin }, (key) => jsonFields.includes(key)),
+    ...("steps" in run && {
+      steps: [...run.steps.values()].map(merged),
+      commands: [...run.commands.values()].map(merged),
+      events: [...run.hosts, ...run.resources],
+    }),
+  };
 }
 
 /** A line of a script stays whole. */
@@ -111,13 +144,6 @@ function printFolded(lines: Iterable<string>): void {
   const columns = terminalColumns();
   for (const line of lines) console.log(/^ +\$ /.test(line) ? line : foldLine(line, columns));
 }
-
-const concatLines = (first: Iterable<string>, second: Iterable<string>): Iterable<string> => ({
-  *[Symbol.iterator]() {
-    yield* first;
-    yield* second;
-  },
-});
 
 function writeRunPage(sources: RecordSources, run: RunSummary | undefined, output: string | undefined): number {
   if (run === undefined)
@@ -133,23 +159,17 @@ function writeRunPage(sources: RecordSources, run: RunSummary | undefined, outpu
 }
 
 function newestRuns(runs: readonly RunSummary[], { all }: RecordOptions): string[] {
-  const newest = all ? runs : runs.slice(-maxRuns);
-  const more = runs.length - newest.length;
+  const more = all ? 0 : Math.max(0, runs.length - maxRuns);
   const hidden = more === 0 ? [] : [`Not shown: ${pluralize(more, "earlier run")}. Add --all to list every run.`];
-  return [...hidden, ...formatRunList(newest, isRunAlive)];
+  return [...hidden, ...formatRunList(runs.slice(more), isRunAlive)];
 }
 
 /** Finds the newest run by a prefix of its id, or else of `<date>-<id>` as used in the names of backups. */
 const findRun = (runs: readonly RunSummary[], name: string): RunSummary | undefined =>
   runs.findLast(({ run }) => run.startsWith(name)) ?? runs.findLast(({ dated }) => dated.startsWith(name));
 
-function* linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): Iterable<string> {
-  let lines = 0;
-  for (const line of formatRunDetails(run, isRunAlive(run), commands)) {
-    if ((lines += 1) > maxLines && !all) {
-      yield "… (output truncated; add --all to show the rest)";
-      return;
-    }
-    yield line;
-  }
+function linesOfRun(run: RecordedRun, { all, commands }: RecordOptions): string[] {
+  const lines = [...formatRunDetails(run, isRunAlive(run), commands)];
+  if (all || lines.length <= maxLines) return lines;
+  return [...lines.slice(0, maxLines), "… (output truncated; add --all to show the rest)"];
 }

@@ -14,10 +14,7 @@ import { ConnectionPool } from "../providers/remote/ssh/connections.ts";
 
 /** Only this many of the newest bytes are read from each journal. */
 const maxJournalBytes = 4 * 2 ** 20;
-
-/** The number of hosts that are queried concurrently. */
-const concurrency = 20;
-
+const maxConcurrentHosts = 20;
 const maxDifferences = 10;
 
 export interface JournalLines {
@@ -34,7 +31,7 @@ export async function readJournals(settings: Settings, run: string): Promise<Jou
   const silent: Record<string, string> = {};
   const hosts = Object.entries(addressesOf(declaredHosts(settings)));
   try {
-    await runConcurrently(hosts, concurrency, async ([name, address]) => {
+    await runConcurrently(hosts, maxConcurrentHosts, async ([name, address]) => {
       const host = connections.host({ name, address, logIn: hostLoginSettings(settings, name) });
       const options = { what: "reading the journal", deadline: 120, limit: 2 * maxJournalBytes };
       const answer = await queryHost(host, readJournalScript(run, maxJournalBytes), options, (stdout) =>
@@ -62,7 +59,7 @@ export function linesOfRuns(lines: Iterable<string>, runs: readonly RunSummary[]
 /** Expands a run's summary with all its steps and commands. */
 export const withDetails = (summary: RunSummary, lines: readonly string[]): RecordedRun => ({
   ...(parseRecord(linesOfRuns(lines, [summary])).runs[0] as RecordedRun),
-  ...summary,
+  ...(summary.fromJournals && { fromJournals: true }),
 });
 
 /** Returns the runs that only the journals have. Each line starts with its time, so sorting puts them in order. */

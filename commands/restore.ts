@@ -140,7 +140,7 @@ async function restoreOnHost(
   const lock = await lockAllHosts([host], run);
   connections.setGuard((decided) => lock.guard(decided));
   try {
-    await record.begin({ leaves: [], stays: [host.name] });
+    await record.begin({ leaves: [], stays: [host.name], accepted: options.otherMachine ? ["--other-machine"] : [] });
     const title = `restore ${changed} from ${options.from}`;
     await withProgress(`restoring ${changed} on ${host.name}`, () =>
       record.step({ resource: "restore", number: 1, of: 1 }, { do: "restore", host: host.name, title }, () =>

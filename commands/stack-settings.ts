@@ -19,6 +19,7 @@ import { ignoreProjectSecrets } from "../providers/remote/machine/git-ignore.ts"
 import { misplacedSettingsIn, readConfigText, readProject } from "../providers/remote/machine/project-files.ts";
 import { reportWaitsTo } from "../providers/remote/machine/slow-queries.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
+import { setStackFile } from "../providers/remote/record/origin.ts";
 import { queryPulumi } from "../tools/engine.ts";
 import { showProgress } from "../tools/progress.ts";
 import { projectFolder, suggestRun } from "./project.ts";
@@ -124,6 +125,7 @@ async function loadSettings(options: StackOptions, environment: NodeJS.ProcessEn
   process.chdir(folder);
   // The audit record reads the names from these variables, as it does under the engine.
   Object.assign(process.env, { PULUMI_STACK: name, PULUMI_NODEJS_PROJECT: project.name });
+  setStackFile(file);
   suggestRun(options);
   if (config["openshift-masters:masters"] !== undefined)
     return settingsFromConfig(

@@ -87,6 +87,13 @@ ol, ul { margin: .3rem 0; padding-left: 1.6rem } summary { cursor: pointer }
 @media print { body { font-size: 10pt; max-width: none; padding: 0 } details::details-content { block-size: auto; content-visibility: visible } tr, figure { break-inside: avoid } h2, h3 { break-after: avoid } }
 `;
 
+/** A document that may know the name of its stack. */
+export type OfStack<T = unknown> = T & { readonly stack?: string | undefined };
+
+/** Puts the stack's name before the title of a page, in text or HTML. */
+export const withStack = (title: string, { stack }: OfStack = {}): string =>
+  stack === undefined ? title : `Stack ${escapeControls(stack)}: ${title}`;
+
 export const htmlPage = (title: string, body: Markup): string => `<!doctype html>
 <html lang="en">
 <head>

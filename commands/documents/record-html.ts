@@ -1,12 +1,13 @@
 /** Renders a run as audit evidence: who ran it and when, the approved plan, steps, backups and earlier attempts. */
 import { shortNames } from "../../providers/engine/pages/layout.ts";
 import type { LocalBackup } from "../../providers/formats/archive-entries.ts";
-import { escapeAsOneLine, escapeControls, truncatedList } from "../../providers/formats/text/quote.ts";
+import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import { labelOfStatus } from "../../providers/remote/record/entries.ts";
-import { type RecordedRun, describeRunEnd } from "../../providers/remote/record/read.ts";
-import { changesOfRun, describeRunUser } from "../../providers/remote/record/show.ts";
+import { operationsText, operationsOfRun } from "../../providers/remote/record/operations.ts";
+import type { RecordedRun } from "../../providers/remote/record/read.ts";
+import { factsOfRun, formatElapsed } from "../../providers/remote/record/show.ts";
 import { type RecordVerification, describeUnreadLines } from "../recorded-lines.ts";
-import { type Markup, emptyMarkup, html, htmlPage, htmlRow, htmlTable, prose } from "./html.ts";
+import { type Markup, emptyMarkup, html, htmlPage, htmlRow, htmlTable, prose, withStack } from "./html.ts";
 
 /** A backup that a run took, as described by its manifest. */
 export interface RunBackup extends Readonly<LocalBackup> {
@@ -26,30 +27,11 @@ export interface RunEvidence {
   readonly unread: number;
 }
 
-const formatTime = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
-const formatSeconds = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
-const formatNames = (names: readonly string[] = []): string => (names.length === 0 ? "none" : names.join(", "));
-/** Looks for spaces instead of counting items, because a host's journal stores a long list as a single string. */
-const isOneName = (names: readonly string[]): boolean => !names.join(", ").includes(" ");
-
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
-function titleOf({ run, begin }: RecordedRun): string {
-  const { leaves = [], members = [], nodes = [], returns = [], joins = [], adopts = [], adds = [] } = begin ?? {};
-  const memberOf = (name: string): string => `the etcd member of ${name}`;
-  const ofNodes = nodes.length === 0 ? [] : [`the ${isOneName(nodes) ? "node" : "nodes"} ${truncatedList(nodes, 3)}`];
-  const parts = Object.entries({
-    addition: adds,
-    retirement: [...leaves, ...members.map(memberOf), ...ofNodes],
-    restoration: returns,
-    rejoining: joins.map(memberOf),
-    adoption: adopts,
-  }).flatMap(([what, names]) => (names.length === 0 ? [] : [`${what} of ${names.join(", ")}`]));
-  return parts.length === 0 ? `Run ${run}` : capitalized(parts.join("; "));
-}
-
 export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: RunEvidence): string {
-  const title = titleOf(runs[runs.length - 1] ?? runs[0]);
+  const last = runs.at(-1) ?? runs[0];
+  const title = withStack(capitalized(operationsText(operationsOfRun(last, 3))), last.begin);
   const proofLines = proof.lines.map((line) => html`${prose(line)}<br />`);
   const body = html`<h1>${title}</h1>
     ${proof.good ? emptyMarkup : html`<p class="cut">${proofLines}</p>`}
@@ -68,19 +50,8 @@ export function recordHtml({ runs, isAlive, backups, digest, proof, unread }: Ru
 }
 
 function runSection(run: RecordedRun, isAlive: boolean): Markup {
-  const { begin, end } = run;
-  const facts: (readonly [string, string])[] = [
-    ["Run by", describeRunUser(run)],
-    ["Started", formatTime(begin?.at ?? run.lastLineAt)],
-    ["Ended", `${formatTime(end?.at ?? run.lastLineAt)}: ${describeRunEnd(run, isAlive)}`],
-    begin?.confirmed
-      ? ["Plan", `${begin.plan ?? ""}, confirmed at the prompt by the user of this run`]
-      : ["Approved plan", begin?.plan ?? "none specified"],
-    ["Program", begin?.program ?? "unknown"],
-    ...changesOfRun(run).map(({ what, hosts }) => [capitalized(what), formatNames(hosts)] as const),
-    ["Masters before", formatNames([...(begin?.stays ?? []), ...(begin?.leaves ?? [])])],
-    ["Remaining masters", formatNames(begin?.stays)],
-    ...(begin?.nodes === undefined ? [] : [["Nodes to retire", formatNames(begin.nodes)] as const]),
+  const facts = [
+    ...factsOfRun(run, isAlive),
     ...run.hosts.flatMap(({ state, reason }) => (state === "booted" ? [["Backup drill", reason] as const] : [])),
   ];
   const all = [...run.steps.values()];
@@ -94,13 +65,13 @@ function runSection(run: RecordedRun, isAlive: boolean): Markup {
         ${prose(step.title)}${done?.reason === undefined ? emptyMarkup : html`<br />${prose(escapeAsOneLine(done.reason))}`}
       </td>
       <td>${result}</td>
-      <td class="time">${formatSeconds(done?.seconds)}</td>
+      <td class="time">${formatElapsed(done?.seconds)}</td>
     </tr> `;
   });
   return html`<h2>Run ${run.run}</h2>
     <table>
       <tbody>
-        ${facts.map(([what, value]) => htmlRow(what, escapeAsOneLine(value)))}
+        ${facts.map(([what, value]) => htmlRow(capitalized(what), escapeAsOneLine(value)))}
       </tbody>
     </table>
     <h3>Steps of ${run.run}</h3>

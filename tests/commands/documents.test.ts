@@ -300,7 +300,7 @@ describe("the doctor command", () => {
     const text = diagnosisText(page).replaceAll(/\s+/g, " ");
     assert.match(
       text,
-      /^The cluster is degraded: the etcd member on master-2\S+ is not healthy.* retire it, even if the table says `no`: delete its entry/,
+      /^Stack prod: The cluster is degraded: the etcd member on master-2\S+ is not healthy.* retire it, even if the table says `no`: delete its entry/,
     );
     assert.doesNotMatch(text, /problems|To fix or accept/i);
     const markup = diagnosisHtml(page);
@@ -362,7 +362,7 @@ it("the evidence page shows who ran which plan, the steps, and the previous atte
     proof: { good: false, sealed: true, lines: ["ALTERED: <b>"] },
   });
   for (const part of [
-    "Retirement of m-3",
+    "Retire m-3",
     "2 runs",
     "7f3a-91c2-0b5d",
     "&lt;i&gt;edit&lt;/i&gt;",

@@ -49,15 +49,15 @@ const idle = "keep the masters as they are";
 it("[slow] lists each operation, repeats it after an interruption, and omits it once it has finished", async () => {
   const stack = await adopted();
   const operations: [edit: () => unknown, message: string][] = [
-    [() => stack.putLine(m3, { etcd: false }), "remove the etcd member of master-3"],
-    [() => stack.putLine(m3), "join master-3 to etcd again"],
+    [() => stack.putLine(m3, { etcd: false }), "remove master-3 from etcd"],
+    [() => stack.putLine(m3), "rejoin master-3 to etcd"],
     [() => stack.deleteLine(m3), "retire master-3"],
-    [() => stack.putLine(m3), "bring back master-3"],
+    [() => stack.putLine(m3), "restore master-3"],
     [
       () => stack.acknowledge(newMachineRisk(reinstall(stack.cluster, site.master(2)))),
-      "keep the masters, with a new machine for master-2",
+      "replace master-2 with a new machine, from its backup",
     ],
-    [() => stack.deleteLine(node1), "retire the node node-1"],
+    [() => stack.deleteLine(node1), "retire node node-1"],
     [() => stack.putLine(addMaster(stack.cluster, site.master(4)).name), "adopt master-4"],
   ];
   for (const [edit, message] of operations) {
@@ -72,9 +72,9 @@ it("[slow] lists each operation, repeats it after an interruption, and omits it 
 
 it("lists several operations, and shows a reversed operation only as its reversal", async () => {
   const stack = (await adopted()).deleteLine(m3).deleteLine(node0).deleteLine(node1);
-  assert.equal(await messageOfStack(stack), "retire master-3; retire 2 nodes: node-0, node-1");
+  assert.equal(await messageOfStack(stack), "retire master-3; retire nodes node-0, node-1");
   await quickUp(stack.putLine(node0).putLine(node1), failAt("drain"));
-  assert.equal(await messageOfStack(stack.putLine(m3)), "bring back master-3");
+  assert.equal(await messageOfStack(stack.putLine(m3)), "restore master-3");
 });
 
 it("does not retire a node whose line is renamed or moved, or without `retireNodes`", async () => {
@@ -91,8 +91,8 @@ it("does not retire a node whose line is renamed or moved, or without `retireNod
 it("lists an etcd host, including one that was also a node", async () => {
   const stack = await adoptedStack({ members: [0, 1, 2].map(site.etcd) }, { retireNodes: true });
   await quickUp(stack.putLine(etcdName(2), {}, "nodes"));
-  assert.equal(await messageOfStack(stack.copy().deleteLine(etcdName(2), "nodes")), "retire the node etcd-2");
-  assert.equal(await messageOfStack(stack.deleteLine(etcdName(2), "etcd")), "remove the etcd member of etcd-2");
+  assert.equal(await messageOfStack(stack.copy().deleteLine(etcdName(2), "nodes")), "retire node etcd-2");
+  assert.equal(await messageOfStack(stack.deleteLine(etcdName(2), "etcd")), "retire etcd-2");
 });
 
 it("is derived from an empty state, and from those of earlier releases", async () => {

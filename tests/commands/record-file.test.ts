@@ -27,8 +27,8 @@ test("[slow] a retirement is found behind more nightly backups than fit into mem
     assert.equal(ran.status, 0, ran.stderr);
     return ran.stdout;
   };
-  assert.match(record("120000"), /^user +ops@vm[^]*^to retire +m3$/m);
-  assert.match(record("--html"), /<h1>Retirement of m3<\/h1>[^]*All checksums are valid/);
+  assert.match(record("120000"), /^operation +retire m3$[^]*^user +ops@vm/m);
+  assert.match(record("--html"), /<h1>Retire m3<\/h1>[^]*All checksums are valid/);
   assert.match(record(), /^Not shown: 449 earlier runs[^]*\(steps: 1, commands: 35\)\n.*\n$/);
 });
 
@@ -132,6 +132,6 @@ test("a line with any field missing or replaced by a list still gives a table, a
         assert.match([...formatRunDetails(run, false, true)].join("\n"), /120000-aaaaaa/);
         const page = recordHtml(evidenceOf({ lines, runs, archive: "", journals: undefined }, run, () => false));
         // The last line has no seal after it.
-        assert.match(page, at < retirement.length - 1 ? /ALTERED/ : /<h1>Retirement of m3/, `${at} ${key}`);
+        assert.match(page, at < retirement.length - 1 ? /ALTERED/ : /<h1>Retire m3/, `${at} ${key}`);
       }
 });

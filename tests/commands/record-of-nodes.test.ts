@@ -24,18 +24,21 @@ function pageOf(lines: readonly string[]): string {
 it("the nodes appear in the table, the step list and the page, and a run without nodes mentions none", () => {
   const lines = [begin("old"), begin("new", ["n-1"])].map(formatRecordLine);
   const { runs } = parseRecord(lines);
-  assert.match(formatRunList(runs, () => false).join("\n"), /^old .*\n +to adopt the cluster.*\n.*\nnew .*\n.* n-1 /m);
+  assert.match(
+    formatRunList(runs, () => false).join("\n"),
+    /^old .*\n +no step was started.*\n.*\nnew .*\n +retire node n-1 /m,
+  );
   const [old, story] = runs.map((run) => [...formatRunDetails(run, false, false)].join("\n"));
-  assert.match(story ?? "", /^to retire +n-1\nnodes to retire +n-1$/m);
+  assert.match(story ?? "", /^operation +retire node n-1$/m);
   assert.doesNotMatch(`${old ?? ""}${pageOf(lines.slice(0, 1))}`, /node/i);
-  assert.match(pageOf(lines), /<h1>Retirement of the node n-1<\/h1>/);
+  assert.match(pageOf(lines), /<h1>Retire node n-1<\/h1>/);
 });
 
 it("many nodes give a short title and a complete list, and still fit into one journal line", () => {
   const names = Array.from({ length: 80 }, (_, n) => `node-${n}.example.com`);
   const [line, short] = [formatRecordLine(begin("a", names)), formatJournalLine(begin("a", names))];
   assert.ok(short.length < line.length);
-  for (const text of [line, short]) assert.match(pageOf([text]), /<h1>Retirement of the nodes node-0.* and 77 more</);
+  for (const text of [line, short]) assert.match(pageOf([text]), /<h1>Retire nodes node-0.* and 77 more</);
   assert.ok(pageOf([line]).includes(names.join(", ")));
   assert.deepEqual(compareWithJournals([line], { "m-0": [short] }), { same: 1, others: [] });
 });
@@ -46,27 +49,26 @@ it("an unfinished run is an earlier attempt only if it was about one of the same
 });
 
 it("every kind of change is listed in the table, the step list and the page", () => {
-  const subject = { leaves: ["m-1"], members: ["m-2"], returns: ["m-3"], joins: ["m-4"], adopts: ["m-5"] };
-  const lines = [formatRecordLine({ ...begin("a"), ...subject })];
+  const subject = { leaves: ["m-1"], members: ["m-0", "e-1"], returns: ["m-3"], joins: ["m-4"], adopts: ["m-5"] };
+  const lines = [formatRecordLine({ ...begin("a"), ...subject, ...{ replaces: ["m-6"], accepted: [] } })];
   const { runs } = parseRecord(lines);
-  const changes = [
-    "to retire: m-1",
-    "to remove from etcd: m-2",
-    "to restore: m-3",
-    "to rejoin etcd: m-4",
-    "to adopt: m-5",
-  ];
-  assert.ok(formatRunList(runs, () => false)[1]?.includes(changes.join("; ")));
-  const story = runs
-    .flatMap((run) => [...formatRunDetails(run, false, false)])
-    .map((line) => line.replace(/ {2,}/, ": "));
-  for (const change of changes) assert.ok(story.includes(change), change);
-  const page = pageOf(lines);
-  assert.match(
-    page,
-    /<h1>Retirement of m-1, the etcd member of m-2; restoration of m-3; rejoining of the etcd member of m-4; adoption of m-5</,
+  const changes =
+    "dopt m-5; retire m-1, e-1; remove m-0 from etcd; rejoin m-4 to etcd; restore m-3; replace m-6 with a new machine, from its backup";
+  assert.ok(formatRunList(runs, () => false)[1]?.includes(changes));
+  assert.ok(
+    runs
+      .flatMap((run) => [...formatRunDetails(run, false, false)])
+      .join()
+      .includes(changes),
   );
-  assert.match(page, /To rejoin etcd<\/th>\s*<td>m-4</);
+  assert.ok(pageOf(lines).includes(`<h1>A${changes}</h1>`));
+});
+
+it("an unfinished run of another stack is not an earlier attempt", () => {
+  const lines = ["prod", "test", "prod"].map((stack, at) =>
+    formatRecordLine({ ...begin(`r${at}`, ["n-1"]), ...{ stack } }),
+  );
+  assert.deepEqual(pageOf(lines).match(/(?<=<h2>Run )\w+/g), ["r0", "r2"]);
 });
 
 it("a journal's shortened line still has the members that rejoin and the masters that are adopted", () => {

@@ -282,7 +282,7 @@ test(
       [backups["master-2.example.com"]?.archive, snapshot.archive],
       [archiveInSet(now, "master", "master-2"), archiveInSet(now, "etcd-snapshot")],
     );
-    assert.equal((await stack.own("record")).output.match(/ done\n +to back up /g)?.length, 3);
+    assert.equal((await stack.own("record")).output.match(/ done\n +take backups /g)?.length, 3);
   },
 );
 

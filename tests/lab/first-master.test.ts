@@ -80,7 +80,7 @@ test("the installed package retires and restores the first master", async (story
     assert.equal(await caFilesOn("master-1"), authorities);
     assert.equal(await outputOn(admin, "cat /etc/ansible/hosts"), hostsText.replace("master-0.example.com\n", ""));
     assert.match(await outputOn(admin, "ls /etc/ansible/host_vars"), /^retired-\S+\n$/);
-    const [, run = ""] = /^(\S+) .* done\n +to retire: master-0\.example\.com/m.exec(await own("record")) ?? [];
+    const [, run = ""] = /^(\S+) .* done\n +retire master-0\.example\.com/m.exec(await own("record")) ?? [];
     assert.match(await own(`record ${run} --journals`), /remove etcd member/);
   });
 

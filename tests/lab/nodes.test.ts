@@ -106,7 +106,7 @@ test("two are drained while the third is blocked; later runs finish all three, a
   );
   await assertNodesRetired(leaving, 9);
   const history = await stack.pulumi("stack", "history", "--stack", stack.name);
-  assert.match(history.output, /retire 3 nodes: infra-1\.example\.com, node-0\.example\.com, node-1\.example\.com/);
+  assert.match(history.output, /retire nodes infra-1\.example\.com, node-0\.example\.com, node-1\.example\.com/);
   assert.equal(await wantedRouterReplicas(), 1);
   for (const name of ["infra-1", "node-1"]) assert.equal(await nodeServiceStateOn(name), "inactive disabled");
   assert.equal((await runScriptOn("node-0", "systemctl is-active flanneld")).output, "inactive\n");

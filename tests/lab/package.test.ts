@@ -88,7 +88,7 @@ test("the manual's commands work in the installed package, and retire a master",
 
     assert.match(await typed("npx openshift-masters stack history"), /retire master-3\.example\.com/);
     const [, run = ""] =
-      /^(\S+) .* done\n +to retire: master-3\.example\.com/m.exec(await typed("npx openshift-masters record")) ?? [];
+      /^(\S+) .* done\n +retire master-3\.example\.com/m.exec(await typed("npx openshift-masters record")) ?? [];
     assert.match(await typed("npx openshift-masters record <run> --journals", { "<run>": run }), /remove etcd member/);
     await typed("npx openshift-masters record --html --output done.html");
     assert.ok(readFileSync(join(where, "done.html"), "utf8").includes(plan));

@@ -49,7 +49,7 @@ export async function assertHalfRetirementIsReversed(host: string, stack: TestSt
   assert.deepEqual(await editedFilesOn(everyone), files);
   const history = await stack.pulumi("stack", "history", "--stack", stack.name, "--json");
   const [latest] = JSON.parse(history.output.slice(history.output.indexOf("["))) as { message: string }[];
-  assert.equal(latest?.message, `bring back ${kept} (by ${describeOrigin()})`);
+  assert.equal(latest?.message, `restore ${kept} (by ${describeOrigin()})`);
   const ended = await finishedOn(masters);
   const added = ended.map((text, index) => text.slice(finished[index]?.length));
   assert.match(added[0] ?? "", /^[^\s+]+\n$/, "one operation has ended, without a follow-up");

@@ -123,7 +123,7 @@ test("the old audit record is kept, is shown with the new runs, and matches the 
   assert.match(table, new RegExp(`^${adoption} .* done$`, "m"));
   assert.match(table, new RegExp(`^${killed} .*\\n.*master-3\\.example\\.com`, "m"));
   assert.match(await run(`record ${killed} --journals`), /remove etcd member[^]*No differences were found/);
-  assert.match(await run("stack history"), /bring back master-3\.example\.com[^]*retire master-3\.example\.com/);
+  assert.match(await run("stack history"), /restore master-3\.example\.com[^]*retire master-3\.example\.com/);
 });
 
 test("the old release's first backup set boots, and a file is restored from it", async () => {

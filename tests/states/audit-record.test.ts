@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { runsOnlyInJournals, verifyRecord } from "../../commands/recorded-lines.ts";
 import { compareWithJournals } from "../../providers/remote/record/compare.ts";
+import { operationsText, operationsOfRun } from "../../providers/remote/record/operations.ts";
 import { summarizeRecord } from "../../providers/remote/record/read.ts";
 import { type RecordingName, fullyRecorded, operationStories, operationsOf, readRecordings } from "./recording.ts";
 
@@ -25,6 +26,17 @@ for (const commit of fullyRecorded)
           assert.ok(same > 0);
           assert.deepEqual(compareWithJournals(lines, journals.lines), { same, others: [] });
         });
+
+    test("a run is named only as far as its lines show the operation", () => {
+      const namesIn = (name: RecordingName): string[] =>
+        summarizeRecord(recordOf(name).lines).runs.map((run) => operationsText(operationsOfRun(run)));
+      assert.deepEqual(namesIn("replace finished"), [
+        "take backups",
+        "replace master-2.example.com with a new machine, from its backup",
+        "restore or replace master-2.example.com (not recorded)",
+      ]);
+      assert.equal(namesIn("member-out finished").at(-1), "remove master-3.example.com from etcd");
+    });
 
     test("a changed or removed line breaks the seals, and differs from the journals", () => {
       const { lines, journals } = recordOf("retire finished");

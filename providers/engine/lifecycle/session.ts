@@ -1,14 +1,16 @@
 /** What all resources of a run share: the configuration, the connections, the facts, and the lock. */
 import { randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { withInitialState } from "../../cluster/api/facts.ts";
 import type { MasterFacts } from "../../cluster/master/facts.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses, Unreachable } from "../../formats/facts.ts";
 import { type LogInSettings, type Settings, hostLoginSettings } from "../../formats/settings.ts";
-import type { Explanation } from "../../formats/text/explained-error.ts";
+import { type Explanation, tryOrUndefined } from "../../formats/text/explained-error.ts";
 import { escapeControls } from "../../formats/text/quote.ts";
 import type { RefusalCode } from "../../formats/text/refusal-codes.ts";
+import { sha256Hex } from "../../formats/text/sha256.ts";
 import { loadFaults } from "../../remote/fault-injection/inject.ts";
 import type { RemoteHost } from "../../remote/host/host.ts";
 import type { Lock } from "../../remote/lock/take-lock.ts";
@@ -23,7 +25,7 @@ import type { ConnectionPool } from "../../remote/ssh/connections.ts";
 import {
   type KnownHosts,
   adoptedMasters,
-  hasOperation,
+  halfRestoredMasters,
   leavingMasters,
   leavingMembers,
   leavingNodes,
@@ -32,6 +34,7 @@ import {
   rejoiningMasters,
   returningHosts,
   stayingAs,
+  stayingMasters,
 } from "../model/change-hosts.ts";
 import type { Finding } from "../model/health/findings.ts";
 import type { Need, NeedVerdict, Needs, RecheckedNeed } from "../model/need.ts";
@@ -39,6 +42,7 @@ import type { ResourcePlans } from "../model/resource-plans.ts";
 import { type SharedFacts, noSharedFacts } from "../model/shared-facts.ts";
 import type { Step, Steps } from "../model/step.ts";
 import type { Change, ExtraFacts, KnownIdentities, Observation, World } from "../model/world.ts";
+import { pluralize } from "../pages/layout.ts";
 import type { StackResourceKinds } from "./declared-resources.ts";
 import type { FactCollectors } from "./fact-access.ts";
 import { type ChangedFacts, FactCache } from "./fact-cache.ts";
@@ -179,6 +183,7 @@ export class Session {
   readonly #onlyCommand: AffectedHosts["only"];
   /** The SSH settings from the stored state, for hosts that were deleted from the configuration. */
   readonly #storedLogins: Record<string, LogInSettings> = {};
+  #subject: AffectedHosts | undefined;
   #runningStepCount = 0;
   readonly #pulumiWatchTimer: NodeJS.Timeout;
 
@@ -292,17 +297,33 @@ export class Session {
       throw error;
     });
     await lock.verify();
-    const [members, adds] = [leavingMembers(change), newMasters(change)];
-    const returns = Object.keys(returningHosts(change)).filter((name) => !adds.includes(name));
-    const adopts = adoptedMasters(change).filter((name) => !adds.includes(name));
-    await this.record.begin({
+    await this.record.begin((this.#subject ??= this.#subjectOf(change)));
+  }
+
+  /** Returns what the audit record's first line says about this run. */
+  #subjectOf(change: KnownHosts): AffectedHosts {
+    const [adds, halfRestored, returning] = [newMasters(change), halfRestoredMasters(change), returningHosts(change)];
+    const lists = {
+      members: leavingMembers(change),
+      nodes: Object.keys(leavingNodes(change)),
+      returns: [...Object.keys(returning).filter((name) => !returning[name]?.isReinstalled), ...halfRestored],
+      replaces: Object.keys(returning).filter((name) => returning[name]?.isReinstalled && !adds.includes(name)),
+      joins: rejoiningMasters(change),
+      adopts: adoptedMasters(change).filter((name) => ![...adds, ...halfRestored].includes(name)),
+      adds,
+    };
+    const [{ decision }, { planFile }, stays] = [this.#sharedFacts, this.pages.log.command, stayingMasters(change)];
+    return {
       leaves: leavingMasters(change),
-      stays: Object.keys(masters),
-      ...(members.length > 0 && { members }),
-      ...(hasOperation(change, "nodeRemoval") && { nodes: Object.keys(leavingNodes(change)) }),
-      ...filterKeys({ returns, joins: rejoiningMasters(change), adopts, adds }, (_key, names) => names.length > 0),
+      stays,
+      ...filterKeys(lists, (_key, names) => names.length > 0),
       ...(this.#onlyCommand && { only: this.#onlyCommand }),
-    });
+      ...(decision &&
+        Object.keys(decision.oldLedger.hosts).length === 0 && { adoption: pluralize(stays.length, "master") }),
+      ...(decision?.preliminary && { preliminary: decision.preliminary.title }),
+      ...(planFile && { savedPlan: tryOrUndefined(() => sha256Hex(readFileSync(planFile))) ?? "unknown" }),
+      accepted: this.settings.acknowledge,
+    };
   }
 
   /** Runs a step and invalidates the facts that it changes. If pulumi is killed, the step still finishes. */

@@ -1,8 +1,10 @@
 /** Reads the end of the transcript, the log of earlier runs in the local backup folder. */
-import { open } from "node:fs/promises";
-import { join } from "node:path";
-import { runOrigin } from "../../remote/record/origin.ts";
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
+import { text } from "node:stream/consumers";
+import { runStack } from "../../remote/record/origin.ts";
 import { type RecordedRun, parseRecord } from "../../remote/record/read.ts";
+import { transcriptPathIn } from "../../remote/record/transcript.ts";
 
 /** The resource that ends a run in older releases, whose runs the transcript may list. */
 const lastResource = "RetirementReport";
@@ -12,8 +14,8 @@ const maxTranscriptBytes = 2 ** 21;
 /** True for an `up` of this stack that started work. The transcript also lists backups, restores and other stacks. */
 function isUpOfThisStack({ begin, steps, resources }: RecordedRun): boolean {
   if (begin === undefined || begin.only !== undefined) return false;
-  const { stack } = runOrigin();
-  if (begin.stack !== undefined && stack !== undefined && begin.stack !== stack) return false;
+  const { stack } = runStack();
+  if (begin.stack !== undefined && stack !== undefined && begin.stack.replace(/^.*\//, "") !== stack) return false;
   const entries = [...resources, ...[...steps.values()].map((step) => step.begin)];
   return entries.some(({ resource }) => resource !== "restore");
 }
@@ -28,15 +30,7 @@ export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   return !lastRun.resources.some(({ resource, result }) => resource === lastResource && result === "done");
 }
 
-export async function readTranscriptTail(archive: string): Promise<string> {
-  const file = await open(join(archive, "transcript.jsonl")).catch(() => undefined);
-  if (file === undefined) return "";
-  try {
-    const { size } = await file.stat();
-    const offset = Math.max(0, size - maxTranscriptBytes);
-    const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(size - offset), position: offset });
-    return buffer.toString("utf8", 0, bytesRead);
-  } finally {
-    await file.close();
-  }
-}
+export const readTranscriptTail = (archive: string, path = transcriptPathIn(archive)): Promise<string> =>
+  stat(path)
+    .then(({ size }) => text(createReadStream(path, { start: Math.max(0, size - maxTranscriptBytes) })))
+    .catch(() => "");

@@ -24,7 +24,24 @@ const statusLabels = new Map([
 /** Returns the words with which a stored result, outcome or state is shown to the user. */
 export const labelOfStatus = (status: string): string => statusLabels.get(status) ?? status;
 
-export interface RunBeginEntry {
+/** A run's hosts by operation. The optional lists are omitted if they are empty. */
+export interface RunHosts {
+  /** The masters that are retired (`leaves`) and those that remain (`stays`). */
+  readonly leaves: readonly string[];
+  readonly stays: readonly string[];
+  /** The etcd hosts that are retired or masters that only lose their etcd member, and the nodes that are retired. */
+  readonly members?: readonly string[];
+  readonly nodes?: readonly string[];
+  /** The masters that are restored on the same machine (`returns`), or on a new one from their backup (`replaces`). */
+  readonly returns?: readonly string[];
+  readonly replaces?: readonly string[];
+  /** The masters that rejoin etcd, that are adopted after a scale-up, and that are built on empty machines. */
+  readonly joins?: readonly string[];
+  readonly adopts?: readonly string[];
+  readonly adds?: readonly string[];
+}
+
+export interface RunBeginEntry extends RunHosts {
   readonly kind: "run";
   readonly state: "begin";
   /** The user who started the run. `sudo` (SUDO_USER) and `from` (the SSH client's address) are added if known. */
@@ -43,21 +60,21 @@ export interface RunBeginEntry {
   readonly plan?: string;
   /** Set if nobody approved that plan beforehand, and the user of the run confirmed it at the prompt. */
   readonly confirmed?: "at the prompt";
-  /** The names of the masters that are retired (`leaves`) and of those that remain (`stays`). */
-  readonly leaves: readonly string[];
-  readonly stays: readonly string[];
-  /** The hosts that only lose their etcd member, and are not retired. Omitted if there are none. */
-  readonly members?: readonly string[];
-  /** The nodes that are retired. Omitted if there are none. */
-  readonly nodes?: readonly string[];
-  /** The retired masters that are restored. Omitted if there are none. */
-  readonly returns?: readonly string[];
-  /** The masters that rejoin etcd. Omitted if there are none. Earlier releases did not write this field. */
-  readonly joins?: readonly string[];
-  /** The masters adopted after a scale-up. Omitted if there are none. Earlier releases did not write this field. */
-  readonly adopts?: readonly string[];
-  /** The masters that are built on empty machines. Omitted if there are none. */
-  readonly adds?: readonly string[];
+  /** The SHA-256 of the file that `pulumi up --plan` applies. */
+  readonly savedPlan?: string;
+  /** The accepted risks. Versions up to 0.16.0 wrote neither this field, nor the commit and the CI job. */
+  readonly accepted?: readonly string[];
+  /** The commit of the user's project, and how the stack's configuration file compares with it. */
+  readonly commit?: string;
+  readonly author?: string;
+  readonly stackFile?: "unchanged" | "modified" | "not committed" | "unknown";
+  /** The CI job's URL or id, and the user who started it. */
+  readonly job?: string;
+  readonly ciUser?: string;
+  /** What a stack's first `up` adopts, such as `4 masters`. */
+  readonly adoption?: string;
+  /** The title of the plan, if this is a preliminary run. */
+  readonly preliminary?: string;
   /** The command that started the run, unless that was `up`. */
   readonly only?: "backup" | "recover";
 }
@@ -176,19 +193,12 @@ function shortenLongestField(fields: Readonly<Record<string, unknown>>): Record<
   const flatFields = Object.entries(fields).map(
     ([key, value]) => [key, Array.isArray(value) ? truncatedList(value.map(String), 3) : value] as const,
   );
-  const isLonger = (a: unknown, b: unknown) => typeof a === "string" && a.length > String(b).length;
-  const [longestKey] = flatFields.reduce(
-    (longest, field) => (isLonger(field[1], longest[1]) ? field : longest),
-    ["", ""],
-  );
-  return Object.fromEntries(
-    flatFields.map(([key, value]) => [
-      key,
-      key === longestKey && typeof value === "string"
-        ? truncateMiddle(value, Math.floor(value.length / 2), "...")
-        : value,
-    ]),
-  );
+  const lengths = flatFields.map(([, value]) => (typeof value === "string" ? value.length : 0));
+  const maxLength = Math.max(...lengths);
+  // Ids and commits stay whole. If only such short fields are left, the last one is dropped.
+  if (maxLength <= 40) return Object.fromEntries(flatFields.slice(0, -1));
+  const [key = "", value] = flatFields[lengths.indexOf(maxLength)] ?? [];
+  return { ...Object.fromEntries(flatFields), [key]: truncateMiddle(String(value), Math.floor(maxLength / 2), "...") };
 }
 
 const maxCommandLength = 2000;

@@ -48,7 +48,11 @@ export class Journal {
     const lines = this.#queue.splice(0, maxLinesPerCommand);
     return {
       script: journalScript(lines, errorMarker),
-      stripJournalError: (stderr) => this.#checkStderr(stderr),
+      stripJournalError: (stderr) => {
+        const { problem, rest } = splitJournalError(stderr, errorMarker);
+        if (problem !== undefined) this.fail(problem);
+        return rest;
+      },
       requeue: () => this.#queue.unshift(...(this.#hasFailed ? [] : lines)),
     };
   }
@@ -59,11 +63,5 @@ export class Journal {
     this.#hasFailed = true;
     this.#queue = [];
     this.#onFailure(escapeAsOneLine(reason));
-  }
-
-  #checkStderr(stderr: string): string {
-    const { problem, rest } = splitJournalError(stderr, errorMarker);
-    if (problem !== undefined) this.fail(problem);
-    return rest;
   }
 }

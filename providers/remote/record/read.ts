@@ -32,6 +32,10 @@ export interface RunSummary {
   commandCount: number;
   /** The steps that have no `end` entry, by step number. */
   readonly openSteps: Map<number, StepBeginEntry>;
+  /** The resource types that had steps. */
+  readonly stepResources: Set<string>;
+  /** The empty machines to which a step sent a master's files, including its private keys. */
+  readonly newMachines: Set<string>;
   /** The number of lines that the run failed to write. */
   lostLineCount: number;
   lastLineAt: string;
@@ -77,22 +81,15 @@ export function* parseRecordLines(
 }
 
 /** Parses the audit record into one summary per run, so that a record of any length fits in memory. */
-export const summarizeRecord = (lines: Iterable<string>): RecordedRuns<RunSummary> =>
-  collectRuns(lines, emptySummary, addToSummary);
+export const summarizeRecord = (lines: Iterable<string>): RecordedRuns<RunSummary> => parseRecord(lines, addToSummary);
 
 /** Parses the audit record with every step and command. Entry types that only later versions know are skipped. */
-export const parseRecord = (lines: Iterable<string>): RecordedRuns => collectRuns(lines, emptyRun, addToRun);
-
-function collectRuns<Run>(
-  lines: Iterable<string>,
-  create: (line: ParsedRecordLine) => Run,
-  add: (run: Run, entry: RecordEntry) => void,
-): RecordedRuns<Run> {
-  const runs = new Map<string, Run>();
+export function parseRecord(lines: Iterable<string>, add = addToRun): RecordedRuns {
+  const runs = new Map<string, RecordedRun>();
   let invalidLineCount = 0;
   for (const line of parseRecordLines(lines))
     if ("entry" in line) {
-      const run = runs.get(line.dated) ?? create(line);
+      const run = runs.get(line.dated) ?? emptyRun(line);
       runs.set(line.dated, run);
       add(run, line.entry);
     } else invalidLineCount += 1;
@@ -124,10 +121,10 @@ const hasRequiredFields = (fields: Readonly<Record<string, unknown>>): boolean =
   );
 
 const numberFields = new Set(["step", "number", "of", "id", "pid", "exit", "seconds", "missed"]);
-const listFields = new Set(["leaves", "stays", "members", "nodes", "returns", "joins", "adopts", "adds"]);
+const listFields = new Set("leaves stays members nodes returns replaces joins adopts adds accepted".split(" "));
 const textFields = new Set(
-  `state resource does host title what command result outcome reason user sudo from machine
-  program version plan after`.split(/\s+/),
+  `state resource does host title what command result outcome reason user sudo from machine program version
+  project stack plan savedPlan commit author stackFile job ciUser adoption preliminary after`.split(/\s+/),
 );
 const isText = (value: unknown): boolean => typeof value === "string";
 
@@ -138,18 +135,16 @@ function hasExpectedType([key, value]: [string, unknown]): boolean {
   return isText(value) || (typeof value === "object" && !textFields.has(key));
 }
 
-const emptySummary = ({ entry, dated }: ParsedRecordLine): RunSummary => ({
+const emptyRun = ({ entry, dated }: ParsedRecordLine): RecordedRun => ({
   run: entry.run,
   dated,
   stepCount: 0,
   commandCount: 0,
   openSteps: new Map(),
+  stepResources: new Set(),
+  newMachines: new Set(),
   lostLineCount: 0,
   lastLineAt: "",
-});
-
-const emptyRun = (line: ParsedRecordLine): RecordedRun => ({
-  ...emptySummary(line),
   steps: new Map(),
   commands: new Map(),
   resources: [],
@@ -164,9 +159,10 @@ function addToSummary(run: RunSummary, entry: RecordEntry): void {
   } else if (entry.kind === "step") {
     if (!run.openSteps.delete(entry.step)) run.stepCount += 1;
     if (entry.state === "begin") run.openSteps.set(entry.step, entry);
+    run.stepResources.add(entry.resource);
+    if (/(?:restore|copy)-master$/.test(entry.does)) run.newMachines.add(entry.host);
   } else if (entry.kind === "command") {
-    // A command has two lines, but only one has its text: `begin` in the local file, `end` in a journal. Count that
-    // one.
+    // A command has two lines, but only one has its text: `begin` in the local file, `end` in a journal.
     if (entry.command !== undefined) run.commandCount += 1;
   } else if (entry.kind === "gap") run.lostLineCount += entry.missed;
 }

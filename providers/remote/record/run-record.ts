@@ -9,6 +9,7 @@ import { Refusal } from "../../formats/text/refusal.ts";
 import {
   type HostEventEntry,
   type RunBeginEntry,
+  type RunHosts,
   type RunResult,
   type StepBeginEntry,
   type StepResult,
@@ -16,8 +17,8 @@ import {
   truncateMiddle,
 } from "./entries.ts";
 import type { Journal } from "./journal.ts";
-import { type RecordableCommand, type RecordedOutcome, type StepRecorder, runInStep } from "./open-step.ts";
-import { packageVersion, programVersion, runOrigin } from "./origin.ts";
+import { type RecordableCommand, type RecordedOutcome, runInStep } from "./open-step.ts";
+import { ciJob, packageVersion, programVersion, projectCommit, runOrigin, runStack } from "./origin.ts";
 import { RecordWriter } from "./writer.ts";
 
 export type StepPosition = Pick<StepBeginEntry, "resource" | "number" | "of">;
@@ -29,10 +30,8 @@ export interface StepToRecord {
   readonly apart?: true;
 }
 
-export type AffectedHosts = Pick<
-  RunBeginEntry,
-  "leaves" | "stays" | "members" | "nodes" | "returns" | "joins" | "adopts" | "adds" | "only"
->;
+export type AffectedHosts = RunHosts &
+  Pick<RunBeginEntry, "only" | "adoption" | "preliminary" | "accepted" | "savedPlan">;
 
 const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -53,7 +52,7 @@ export class RunRecord {
   /** Creates the audit file. Call this before anything is changed. @throws Refusal if it cannot be written */
   prepare(): void {
     try {
-      this.#writer.prepare();
+      this.#writer.transcript.prepare();
     } catch (error) {
       throw this.#refusal(error);
     }
@@ -69,16 +68,11 @@ export class RunRecord {
   }
 
   async #begin(hosts: AffectedHosts): Promise<void> {
-    const program = await programVersion();
+    const { file, ...stack } = runStack();
+    const [program, commit] = await Promise.all([programVersion(), projectCommit(file)]);
     this.#startedAt = performance.now();
-    this.#writer.writeFirst({
-      kind: "run",
-      state: "begin",
-      ...runOrigin(),
-      program,
-      version: packageVersion(),
-      ...hosts,
-    });
+    const origin = { ...runOrigin(), ...stack, program, version: packageVersion() };
+    this.#writer.writeFirst({ kind: "run", state: "begin", ...origin, accepted: [], ...hosts, ...commit, ...ciJob() });
     this.#isOpen = true;
     for (const signal of stopSignals) process.on(signal, this.#onSignal);
   }
@@ -92,7 +86,7 @@ export class RunRecord {
   #refusal(cause: unknown): Refusal {
     return new Refusal("record-unwritable", {
       summary: "Could not write the audit record, so nothing was changed.",
-      details: `Writing to ${this.#writer.path} failed: ${messageOf(cause)}`,
+      details: `Writing to ${this.#writer.transcript.path} failed: ${messageOf(cause)}`,
       fix: "Make sure that the path is a regular, writable file, and that its disk has free space. Or set `backup.archive` to another folder.",
     });
   }
@@ -109,7 +103,7 @@ export class RunRecord {
   async step<T>(position: StepPosition, step: StepToRecord, work: () => Promise<T>): Promise<T> {
     const { do: does, host, title } = step;
     const details = { step: this.#writer.nextId(), ...position, does, host, title: textForRecord(title) };
-    const written = new RecordedStep(this.#writer, details);
+    const written = beginStep(this.#writer, details);
     this.require();
     this.#runningSteps += 1;
     try {
@@ -181,38 +175,29 @@ const textForRecord = (text: string): string => truncateMiddle(escapeControls(te
 /** Returns the seconds since `startedAt`, which is an earlier value of `performance.now()`. */
 const secondsSince = (startedAt: number): number => Math.round(performance.now() - startedAt) / 1000;
 
-export type StepDescription = Omit<StepBeginEntry, "kind" | "state">;
-
-class RecordedStep implements StepRecorder {
-  readonly #writer: RecordWriter;
-  readonly #details: StepDescription;
-  readonly #startedAt = performance.now();
-  readonly #beginEntry;
-  readonly #journals = new Set<Journal>();
-
-  constructor(writer: RecordWriter, details: StepDescription) {
-    this.#writer = writer;
-    this.#details = details;
-    this.#beginEntry = writer.write({ kind: "step", state: "begin", ...details });
-  }
-
-  command({ host, journal, what, script: command }: RecordableCommand): (outcome: RecordedOutcome) => void {
-    const details = { id: this.#writer.nextId(), step: this.#details.step, host, what: textForRecord(what) } as const;
-    const startedAt = performance.now();
-    this.#writer.write({ kind: "command", state: "begin", ...details, command });
-    if (journal !== undefined && !this.#journals.has(journal)) this.#writer.queueForJournal(journal, this.#beginEntry);
-    if (journal !== undefined) this.#journals.add(journal);
-    return (outcome) => {
-      const end = { kind: "command", state: "end", ...details, ...outcome, seconds: secondsSince(startedAt) } as const;
-      const written = this.#writer.write(end);
-      if (journal !== undefined) this.#writer.queueForJournal(journal, { ...written, ...end, command });
-    };
-  }
-
-  end(result: StepResult, error?: unknown): void {
-    const reason = error === undefined ? {} : { reason: reasonForRecord(error) };
-    const seconds = secondsSince(this.#startedAt);
-    const end = this.#writer.write({ kind: "step", state: "end", ...this.#details, result, ...reason, seconds });
-    for (const journal of this.#journals) this.#writer.queueForJournal(journal, end);
-  }
+/** Writes a step's first line. A host's journal gets the step's lines only if the step sends it a command. */
+function beginStep(writer: RecordWriter, step: Omit<StepBeginEntry, "kind" | "state">) {
+  const [stepStartedAt, journals] = [performance.now(), new Set<Journal>()];
+  const beginEntry = writer.write({ kind: "step", state: "begin", ...step });
+  return {
+    command({ host, journal, what, script: command }: RecordableCommand): (outcome: RecordedOutcome) => void {
+      const details = { id: writer.nextId(), step: step.step, host, what: textForRecord(what) } as const;
+      const startedAt = performance.now();
+      writer.write({ kind: "command", state: "begin", ...details, command });
+      if (journal !== undefined && !journals.has(journal)) writer.queueForJournal(journal, beginEntry);
+      if (journal !== undefined) journals.add(journal);
+      return (outcome) => {
+        const seconds = secondsSince(startedAt);
+        const end = { kind: "command", state: "end", ...details, ...outcome, seconds } as const;
+        const written = writer.write(end);
+        if (journal !== undefined) writer.queueForJournal(journal, { ...written, ...end, command });
+      };
+    },
+    end(result: StepResult, error?: unknown): void {
+      const reason = error === undefined ? {} : { reason: reasonForRecord(error) };
+      const seconds = secondsSince(stepStartedAt);
+      const end = writer.write({ kind: "step", state: "end", ...step, result, ...reason, seconds });
+      for (const journal of journals) writer.queueForJournal(journal, end);
+    },
+  };
 }

@@ -1,6 +1,7 @@
 /** Formats the audit record for a terminal, truncated and escaped: a list of runs, or the details of one run. */
-import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
+import { escapeControls } from "../../formats/text/quote.ts";
 import { type CommandBeginEntry, type CommandEndEntry, labelOfStatus } from "./entries.ts";
+import { type NamedOperation, operationsText, operationsOfRun, nameOperations } from "./operations.ts";
 import { type RecordedRun, type RunSummary, describeRunEnd } from "./read.ts";
 
 const maxLineWidth = 300;
@@ -17,10 +18,9 @@ export function alignColumns(rows: readonly (readonly string[])[]): string[] {
   );
 }
 
-const formatTime = (at: string): string => at.slice(0, 19).replace("T", " ");
-const formatElapsed = (seconds: number | undefined): string => (seconds === undefined ? "" : `${seconds.toFixed(1)} s`);
-const shortenCommit = (program: string): string => program.replace(/^([0-9a-f]{12})[0-9a-f]{28}/, "$1");
-const shortHostList = (names: readonly string[] = []): string => (names.length > 0 ? truncatedList(names, 3) : "–");
+const formatTime = (at: string): string => `${at.slice(0, 19).replace("T", " ")} UTC`;
+export const formatElapsed = (seconds: number | undefined): string =>
+  seconds === undefined ? "" : `${seconds.toFixed(1)} s`;
 
 export function describeRunUser({ begin }: RunSummary): string {
   if (begin === undefined) return "unknown";
@@ -28,62 +28,56 @@ export function describeRunUser({ begin }: RunSummary): string {
   return `${begin.sudo === undefined ? "" : `${begin.sudo} as `}${begin.user}@${begin.machine}${from}`;
 }
 
-/** Lists the changes that a run was meant to make, with their hosts. The run may not have completed them. */
-export function changesOfRun({ begin }: Pick<RunSummary, "begin">): { what: string; hosts: readonly string[] }[] {
-  const { leaves = [], nodes = [], members = [], returns = [], joins = [], adopts = [], adds = [] } = begin ?? {};
-  return [
-    { what: "to add", hosts: adds },
-    { what: "to retire", hosts: [...leaves, ...nodes] },
-    { what: "to remove from etcd", hosts: members },
-    { what: "to restore", hosts: returns },
-    { what: "to rejoin etcd", hosts: joins },
-    { what: "to adopt", hosts: adopts },
-  ].filter(({ hosts }) => hosts.length > 0);
-}
+/** Lists the hosts that a run was meant to change. */
+export const changesOfRun = ({ begin }: Pick<RunSummary, "begin">): NamedOperation[] => nameOperations(begin ?? {}, 0);
 
-function summarizeChanges(run: RunSummary): string {
-  if (run.begin?.only === "backup") return "to back up";
-  if (run.begin?.only === "recover") return "to recover etcd";
-  const changes = changesOfRun(run).map(({ what, hosts }) => `${what}: ${shortHostList(hosts)}`);
-  return changes.length === 0 ? "to adopt the cluster, back it up or repair it" : changes.join("; ");
+/** Lists who started a run, from what, and with which approval. A fact that does not apply is left out. */
+export function factsOfRun(run: RecordedRun, isAlive: boolean): [label: string, text: string][] {
+  const { begin, end } = run;
+  const { stack, project, commit, author, stackFile, accepted, plan, confirmed, savedPlan } = begin ?? {};
+  // Up to 0.16.0, the absence of these facts means nothing.
+  const absent = (text: string): string => (accepted === undefined ? "not recorded" : text);
+  const approvals = [
+    plan && `${plan}${confirmed ? ", confirmed at the prompt" : ""}`,
+    savedPlan && `Pulumi's saved plan with the SHA-256 ${savedPlan}`,
+  ];
+  const facts = {
+    stack: stack === undefined ? "not recorded" : `${project === undefined ? "" : `${project}/`}${stack}`,
+    operation: operationsText(operationsOfRun(run)),
+    "private keys": run.newMachines.size > 0 && `sent to a new machine: ${[...run.newMachines].join(", ")}`,
+    "remaining masters": (begin?.stays ?? []).join(", "),
+    "approved plan": approvals.filter(Boolean).join("; ") || absent("none: no plan was approved for this run"),
+    "accepted risks": accepted?.join(", ") || absent("none"),
+    commit: commit ?? absent("unknown: git found no commit for the project"),
+    author,
+    "stack file": stackFile,
+    "CI job": begin?.job ?? absent("none"),
+    "CI user": begin?.ciUser,
+    user: `${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`,
+    program: begin?.program ?? "unknown",
+    started: formatTime(begin?.at ?? run.lastLineAt),
+    result: `${describeRunEnd(run, isAlive)}, ${formatTime(end?.at ?? run.lastLineAt)}${end === undefined ? " (time of the last recorded line)" : `, ${formatElapsed(end.seconds)}`}`,
+  };
+  return Object.entries(facts).flatMap(([label, text]) => (text ? [[label, text]] : []));
 }
 
 /** Each run has three lines, because one would need twice the width of a terminal. */
 export const formatRunList = (runs: readonly RunSummary[], isAlive: (run: RunSummary) => boolean): string[] =>
-  runs.flatMap((run) =>
-    [
-      `${run.run}  ${formatTime(run.begin?.at ?? run.lastLineAt)} UTC  ${describeRunEnd(run, isAlive(run))}`,
-      `    ${summarizeChanges(run)} (steps: ${run.stepCount}, commands: ${run.commandCount})`,
-      `    by ${describeRunUser(run)}, program ${shortenCommit(run.begin?.program ?? "unknown")}`,
-    ].map(sanitize),
-  );
+  runs.flatMap((run) => {
+    const { at = run.lastLineAt, stack = "not recorded", ciUser, commit, stackFile } = run.begin ?? {};
+    const fileNote = stackFile === "unchanged" ? "" : ` (stack file: ${stackFile ?? "unknown"})`;
+    return [
+      `${run.run}  ${formatTime(at)}  ${describeRunEnd(run, isAlive(run))}`,
+      `    ${operationsText(operationsOfRun(run, 3))} (steps: ${run.stepCount}, commands: ${run.commandCount})`,
+      `    stack ${stack}, by ${describeRunUser(run)}${ciUser ? ` for ${ciUser}` : ""}${commit ? `, commit ${commit.slice(0, 12)}${fileNote}` : ""}`,
+    ].map(sanitize);
+  });
 
 /** Formats the details of one run: a header, then each step with its commands and, optionally, their scripts. */
 export function* formatRunDetails(run: RecordedRun, isAlive: boolean, showsScripts: boolean): Iterable<string> {
-  const { begin, end } = run;
-  yield* alignColumns([
-    ["run", sanitize(run.run)],
-    ["started", sanitize(`${formatTime(begin?.at ?? run.lastLineAt)} UTC`)],
-    ["user", sanitize(`${describeRunUser(run)}, process ${begin?.pid ?? "unknown"}`)],
-    ["program", sanitize(begin?.program ?? "unknown")],
-    ...(begin?.stack === undefined ? [] : [["stack", sanitize(`${begin.project ?? ""}/${begin.stack}`)]]),
-    ...(begin?.plan === undefined
-      ? []
-      : [
-          begin.confirmed
-            ? ["plan", `${sanitize(begin.plan)}, confirmed at the prompt`]
-            : ["approved plan", sanitize(begin.plan)],
-        ]),
-    ...changesOfRun(run).map(({ what, hosts }) => [what, sanitize(shortHostList(hosts))]),
-    ...(begin?.nodes === undefined ? [] : [["nodes to retire", sanitize(truncatedList(begin.nodes, 10))]]),
-    ["remaining masters", sanitize(shortHostList(begin?.stays))],
-    [
-      "result",
-      sanitize(
-        `${describeRunEnd(run, isAlive)}, ${formatTime(end?.at ?? run.lastLineAt)} UTC${end === undefined ? " (time of the last recorded line)" : `, ${formatElapsed(end.seconds)}`}`,
-      ),
-    ],
-  ]);
+  // The facts are not truncated, because that could hide a risk or a host.
+  const facts = factsOfRun(run, isAlive).map(([label, text]) => [label, escapeControls(text)]);
+  yield* alignColumns([["run", sanitize(run.run)], ...facts]);
   yield "";
   for (const [number, step] of run.steps) {
     const { resource, number: n, of, host, title, at } = step.begin;

@@ -6,7 +6,7 @@ import { Transcript, transcriptPathIn } from "./transcript.ts";
 
 export class RecordWriter {
   readonly #run: string;
-  readonly #transcript: Transcript;
+  readonly transcript: Transcript;
   readonly #log: (text: string) => void;
   /** The run's first audit line, which is sent to each host's journal before any other line. */
   #firstEntry: RecordEntry | undefined;
@@ -19,22 +19,13 @@ export class RecordWriter {
 
   constructor(backupFolder: string, run: string, log: (text: string) => void) {
     this.#run = run;
-    this.#transcript = new Transcript(transcriptPathIn(backupFolder));
+    this.transcript = new Transcript(transcriptPathIn(backupFolder));
     this.#log = log;
-  }
-
-  get path(): string {
-    return this.#transcript.path;
   }
 
   /** Returns the next sequence number. Steps and commands share one counter. */
   nextId(): number {
     return (this.#counter += 1);
-  }
-
-  /** Creates the audit file if needed. @throws a file system error */
-  prepare(): void {
-    this.#transcript.prepare();
   }
 
   /** Writes the run's first line and syncs it to disk. @throws a file system error */
@@ -59,7 +50,7 @@ export class RecordWriter {
 
   #append(entry: RecordEntry, needsFsync = false): RecordEntry {
     const line = formatRecordLine(entry);
-    this.#transcript.append(line, needsFsync);
+    this.transcript.append(line, needsFsync);
     this.#lastLineHash = auditLineHash(line);
     return entry;
   }
@@ -69,7 +60,7 @@ export class RecordWriter {
     this.#lastError = messageOf(error);
     if (this.#failedWrites > 1) return;
     this.#log(
-      `The audit record of this run is incomplete. The running step will finish, but no further step will start. Writing to ${this.path} failed: ${this.#lastError}`,
+      `The audit record of this run is incomplete. The running step will finish, but no further step will start. Writing to ${this.transcript.path} failed: ${this.#lastError}`,
     );
   }
 
@@ -77,7 +68,7 @@ export class RecordWriter {
     if (this.#failedWrites === 0) return;
     throw new ExplainedError({
       summary: "Could not write the audit record, so no further step was started.",
-      details: `Writing to ${this.path} failed: ${this.#lastError}`,
+      details: `Writing to ${this.transcript.path} failed: ${this.#lastError}`,
       fix: "Make sure that the path is a regular, writable file, and that its disk has free space. Then try again.",
     });
   }

@@ -46,7 +46,7 @@ test("a backup that reaches no master is recorded, gets an ID, and uploads the o
   const result = JSON.parse(run.stdout) as { ok: boolean; errors: string[]; offSite: UploadResult };
   assert.deepEqual([run.status, result.ok, result.errors.length, result.offSite.uploaded], [1, false, 1, [first]]);
   assert.equal(result.offSite.location, `disk:${bucket}/${project.context.settings.backup.remoteId ?? ""}`);
-  assert.match(project.cli("record").stdout, / failed\n +to back up /);
+  assert.match(project.cli("record").stdout, / failed\n +take backups /);
   for (const path of filesBelow(bucket)) assert.match(readFileSync(path, "latin1"), /^age-encryption\.org\/v1\n/);
 
   project.loseLocalFolder();

@@ -165,13 +165,13 @@ describe("parsing the record", () => {
       ],
     );
   });
-  it("the list shows each run's user, machine, program version and result", () =>
+  it("the list shows each run's operation, stack, user, machine and result", () =>
     assert.deepEqual(
       formatRunList([only(begin, stepBegins(1), command(2, "x"), runEnds)], () => false),
       [
         "095129-a1b2c3  2026-11-30 09:51:29 UTC  failed",
-        "    to retire: master-3 (steps: 1, commands: 1)",
-        "    by alice as root@admin from 10.0.0.9, program 570ef02c33c9+changes",
+        "    retire master-3 (steps: 1, commands: 1)",
+        "    stack not recorded, by alice as root@admin from 10.0.0.9",
       ],
     ));
   it("a run is shown step by step with its commands, without terminal control characters", () => {

@@ -5,6 +5,7 @@ import { showInvalidBytes } from "../providers/formats/text/encoding.ts";
 import { disarmProse } from "../providers/formats/text/invocation.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
+import { runStack } from "../providers/remote/record/origin.ts";
 
 const unwritableOutput = (output: string, error: unknown): Refusal =>
   new Refusal("usage", {
@@ -38,8 +39,12 @@ type DocumentFormat = "text" | "html" | "json";
 export const jsonText = (document: unknown): string =>
   `${JSON.stringify(document, (_, value: unknown) => (typeof value === "string" ? showInvalidBytes(disarmProse(value)) : value), 2)}\n`;
 
-export const renderDocument = <T>(
+/** Adds the stack's name to the document. */
+export function renderDocument<T>(
   form: DocumentFormat,
   document: T,
   pages: Readonly<Record<"text" | "html", (document: T) => string>>,
-): string => (form === "json" ? jsonText(document) : pages[form](document));
+): string {
+  const named = { ...document, stack: runStack().stack };
+  return form === "json" ? jsonText(named) : pages[form](named);
+}

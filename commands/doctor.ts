@@ -55,10 +55,9 @@ export async function doctorCommand(args: readonly string[]): Promise<number> {
   const stack = process.env["PULUMI_STACK"] ?? "";
   const session = new Session(retirementChain, settings, await projectDriver());
   const check = () => diagnose(session, async () => (await readStoredRetirements(stack)).ledger);
-  const found = await (options.quiet ? check() : withProgress("checking the cluster", check)).finally(() =>
+  const diagnosis = await (options.quiet ? check() : withProgress("checking the cluster", check)).finally(() =>
     session.close(),
   );
-  const diagnosis = { ...found, ...(stack !== "" && { stack }) };
   printOrWrite(renderDocument(options.form, diagnosis, { text: diagnosisText, html: diagnosisHtml }), options.output);
   return doctorExitStatus(diagnosis, options.strict);
 }

@@ -14,6 +14,7 @@ import { manualLink } from "../providers/formats/text/own-command.ts";
 import { manualLocationByCode } from "../providers/formats/text/refusal-codes.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 import type { RemoteHost } from "../providers/remote/host/host.ts";
+import { runStack } from "../providers/remote/record/origin.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { showProgress } from "../tools/progress.ts";
 import { printOrWrite, renderDocument, requireWritable } from "./command-line.ts";
@@ -36,7 +37,7 @@ export async function drillCommand(args: readonly string[]): Promise<number> {
     write(notTriedReport(new Date(), messageOf(error)));
     throw error;
   });
-  if (quiet || output !== undefined) process.stderr.write(drillProblems(report));
+  if (quiet || output !== undefined) process.stderr.write(drillProblems({ ...report, ...runStack() }));
   write(report);
   if (report.result === "not tried")
     throw new Refusal(code, { summary: "The drill could not run, so no backup was tested.", details: report.cause });

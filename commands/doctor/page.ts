@@ -19,7 +19,7 @@ import { cliCommand, manualPathInProject, pulumiCli } from "../../providers/form
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
 import type { ManualLocation } from "../../providers/formats/text/refusal-codes.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
-import { html, htmlList, htmlPage, htmlTable, prose } from "../documents/html.ts";
+import { html, htmlList, htmlPage, htmlTable, prose, withStack } from "../documents/html.ts";
 import type { Diagnosis, HostState, Problem, RetirementAnswer } from "./diagnosis.ts";
 import { driftSections, limitLines } from "./drift.ts";
 import { describePendingRemovals, hasOneMaster, verdictOf } from "./verdict.ts";
@@ -222,7 +222,7 @@ export function diagnosisText(diagnosis: Diagnosis): string {
   ]);
   const explanation = [...renderParagraphs(firstProblemParagraphs(diagnosis), textColumns - 2), ...manualOf(diagnosis)];
   return toPage([
-    ...wrapText(summary, textColumns),
+    ...wrapText(withStack(summary, diagnosis), textColumns),
     ...wrapText(next ?? "", textColumns),
     ...explanation.map((line) => `  ${line}`.trimEnd()),
     ...(next === undefined ? [] : [""]),

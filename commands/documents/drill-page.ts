@@ -13,7 +13,7 @@ import {
 import { groupBy } from "../../providers/formats/collections.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
 import { escapeAsOneLine, truncatedList } from "../../providers/formats/text/quote.ts";
-import { emptyMarkup, html, htmlList, htmlPage, htmlRow, htmlTable, prose } from "./html.ts";
+import { type OfStack, emptyMarkup, html, htmlList, htmlPage, htmlRow, htmlTable, prose, withStack } from "./html.ts";
 import { backupsTable } from "./record-html.ts";
 
 type LabelledLines = readonly [label: string, lines: readonly string[]];
@@ -101,7 +101,7 @@ function objectLines({ objects }: BootedBackupSet): string[] {
   ];
 }
 
-export function drillText(report: DrillReport): string {
+export function drillText(report: OfStack<DrillReport>): string {
   const { booted, made } = report;
   const details = booted && [
     "",
@@ -113,7 +113,7 @@ export function drillText(report: DrillReport): string {
     ...wrapBullets(prerequisiteLines(booted, 3), 6),
   ];
   const facts = factsOf(report).flatMap(([label, lines]) => labelledItems(label, lines));
-  return toPage([titleOf(report), "", ...facts, ...(details ?? [])]);
+  return toPage([withStack(titleOf(report), report), "", ...facts, ...(details ?? [])]);
 }
 
 /** Returns the problems to print on stderr, so that cron mails them even if the report is never opened. */
@@ -124,7 +124,7 @@ export function drillProblems(report: DrillReport): string {
   return `Warning: The drill skipped newer backup sets, because they are not usable:\n${reasons.join("")}`;
 }
 
-export function drillHtml(report: DrillReport): string {
+export function drillHtml(report: OfStack<DrillReport>): string {
   const { booted, made, files } = report;
   const facts = [["date", [formatUtcMinute(made)]] as const, ...factsOf(report)].flatMap(([label, lines]) =>
     lines.map((line) => htmlRow(label, prose(escapeAsOneLine(line)))),
@@ -137,9 +137,10 @@ export function drillHtml(report: DrillReport): string {
           ${htmlTable(["Kind", "In the backup", "In the live cluster"], objects)}
           ${htmlList("Certificates", certificateLines(booted, made))}
           ${htmlList("Not in the backup, but possibly needed for a real restore", prerequisiteLines(booted, 100))}`;
+  const title = withStack(titleOf(report), report);
   return htmlPage(
-    titleOf(report),
-    html`<h1>${titleOf(report)}</h1>
+    title,
+    html`<h1>${title}</h1>
       <table>
         <tbody>
           ${facts}

@@ -11,7 +11,7 @@ import {
 } from "../../providers/engine/pages/layout.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { truncatedList } from "../../providers/formats/text/quote.ts";
-import { emptyMarkup, html, htmlPage, htmlRow, htmlTable, prose } from "./html.ts";
+import { type OfStack, emptyMarkup, html, htmlPage, htmlRow, htmlTable, prose, withStack } from "./html.ts";
 
 const stateLabels: Readonly<Record<ReportedHost["state"], string>> = {
   checked: "checked for remaining manual steps",
@@ -58,7 +58,7 @@ function scopeOf({ retired, on }: FollowUpAction, { hosts, actions }: FollowUpRe
   ];
 }
 
-export function reportText(report: FollowUpReport): string {
+export function reportText(report: OfStack<FollowUpReport>): string {
   const hosts = report.hosts.flatMap((host) =>
     wrapHanging(`${host.name} (${host.address}): ${statusOf(host)}`, "  ", "    "),
   );
@@ -71,14 +71,14 @@ export function reportText(report: FollowUpReport): string {
     ...(action.commands.length === 0 ? [] : ["", ...action.commands.map((command) => `     ${command}`)]),
   ]);
   return toPage([
-    headlineOf(report),
+    ...wrapHanging(withStack(headlineOf(report), report), "", ""),
     ...(hosts.length === 0 ? [] : ["", ...hosts]),
     ...actions,
     ...forgottenNotes(report).flatMap((note) => ["", ...wrapHanging(note, "", "")]),
   ]);
 }
 
-export function reportHtml(report: FollowUpReport): string {
+export function reportHtml(report: OfStack<FollowUpReport>): string {
   const rows = report.hosts.map((host) => htmlRow(host.name, host.address, prose(statusOf(host))));
   const actions = report.actions.map((action, at) => {
     const items = [...scopeOf(action, report), ...action.details].map((item) => html`<li>${prose(item)}</li>`);
@@ -88,7 +88,7 @@ export function reportHtml(report: FollowUpReport): string {
       </ul>
       ${action.commands.length === 0 ? emptyMarkup : html`<pre>${action.commands.join("\n")}</pre>`}`;
   });
-  const title = "Follow-up for the retired hosts";
+  const title = withStack("Follow-up for the retired hosts", report);
   return htmlPage(
     title,
     html`<h1>${title}</h1>

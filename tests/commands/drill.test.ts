@@ -64,15 +64,15 @@ test("[slow] a drill that cannot run replaces the previous page, and is reported
   const [empty, unclear] = [{}, { "Pulumi.staging.yaml": "" }].map((more) =>
     writeProject({ "Pulumi.prod.yaml": stackText(), ...old, ...more }),
   ) as [string, string];
-  for (const [folder, cause] of [
-    [empty, /There is no complete backup set/],
-    [unclear, /The project has several stacks/],
+  for (const [folder, cause, stack] of [
+    [empty, /There is no complete backup set/, "Stack prod: "],
+    [unclear, /The project has several stacks/, ""],
   ] as const) {
     const { status, stderr } = runCli(["drill", "-C", folder, "--quiet", "--html", "--output", "drill.html"]);
     const page = readFileSync(join(folder, "drill.html"), "utf8");
     const report = drillSchema.parse(JSON.parse(runCli(["drill", "-C", folder, "--json"]).stdout));
     assert.deepEqual([status, report.result], [1, "not tried"]);
-    assert.match(page, /<h1>The drill COULD NOT RUN<\/h1>/);
+    assert.ok(page.includes(`<h1>${stack}The drill COULD NOT RUN</h1>`));
     for (const text of [stderr, page, report.cause ?? ""]) assert.match(text, cause);
   }
   assert.equal((await Catalogue.open({ archive: join(empty, "backups") })).drills.last.notTried?.result, "not tried");

@@ -133,7 +133,7 @@ export async function assertOldMastersStayFenced(stack: TestStack): Promise<void
   const check = async (situation: string): Promise<void> => {
     const doctor = await stack.own("doctor", "--quiet");
     assert.equal(doctor.code, 1);
-    assert.match(doctor.output, /^master-0\S+ is running again[^]*- master-2\S+ is running again/);
+    assert.match(doctor.output, /^Stack \S+: master-0\S+ is running again[^]*- master-2\S+ is running again/);
     const up = await stack.up();
     assert.notEqual(up.code, 0);
     assert.match(up.output, /Nothing was changed[^]*gone-host-revived/);

@@ -23,7 +23,10 @@ const openings: Record<Sickness | "lost quorum", RegExp> = {
 };
 
 export function assertDiagnosed(page: string, situation: keyof typeof openings): void {
-  const lines = page.trimEnd().split("\n");
+  const lines = page
+    .replace(/^Stack \S+: /, "")
+    .trimEnd()
+    .split("\n");
   assert.match(lines.slice(0, 5).join(" ").replaceAll(/ +/g, " "), openings[situation], page);
   // Starting the machines comes first. With a stack's options, the command after that needs a line of its own.
   if (situation === "lost quorum") assert.match(lines.slice(0, 6).join(" "), /Run +`[^`]*recover\b[^`]*`/, page);

@@ -8,9 +8,10 @@ import { declaredHosts } from "../providers/formats/settings.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeControls, truncatedList } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { runStack } from "../providers/remote/record/origin.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { withProgress } from "../tools/progress.ts";
-import { jsonText, printOrWrite, requireWritable } from "./command-line.ts";
+import { jsonText, printOrWrite, requireWritable, renderDocument } from "./command-line.ts";
 import { reportHtml, reportText } from "./documents/report-page.ts";
 import { parseCommandLine } from "./options.ts";
 import { projectDriver } from "./project.ts";
@@ -33,7 +34,7 @@ export async function reportCommand(args: readonly string[]): Promise<number> {
   const checked = options.quiet ? check() : withProgress("checking the retired hosts", check);
   if (form !== "json") {
     const report = await checked;
-    printOrWrite((form === "html" ? reportHtml : reportText)(report), output);
+    printOrWrite(renderDocument(form, report, { text: reportText, html: reportHtml }), output);
     return report.done ? 0 : 1;
   }
   const report = await checked.catch((error: unknown) => {
@@ -41,7 +42,8 @@ export async function reportCommand(args: readonly string[]): Promise<number> {
     return { format: 1, made: new Date().toISOString(), done: false, error: messageOf(error) };
   });
   const only = (hosts: Readonly<Record<string, unknown>>) => filterKeys(hosts, (name) => isWanted(name, operands));
-  printOrWrite(jsonText({ ...report, stored: { report: only(state.reports), retired: only(state.retired) } }), output);
+  const stored = { report: only(state.reports), retired: only(state.retired) };
+  printOrWrite(jsonText({ ...report, stack: runStack().stack, stored }), output);
   return report.done ? 0 : 1;
 }
 

@@ -24,7 +24,7 @@ import {
   wrapText,
   wrapSegments,
 } from "../../providers/engine/pages/layout.ts";
-import { formatHosts, formatStepHosts, withStack } from "../../providers/engine/pages/outline.ts";
+import { formatHosts, formatStepHosts, inStack } from "../../providers/engine/pages/outline.ts";
 import type { LocalBackup } from "../../providers/formats/archive-entries.ts";
 import { groupBy } from "../../providers/formats/collections.ts";
 import {
@@ -81,7 +81,7 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
     ...wrapText(`${title} from ${describeSource(record.request.source)}`, pageColumns),
     "",
     ...wrapSegments(
-      withStack(`etcd will have ${pluralize(record.members.length, "member")} · no data is deleted · plan ${plan.id}`),
+      inStack(`etcd will have ${pluralize(record.members.length, "member")} · no data is deleted · plan ${plan.id}`),
       pageColumns - 4,
     ).map((line) => `    ${line}`),
     "",

@@ -156,7 +156,7 @@ test("the next run finishes, without colours if NO_COLOR is set", async () => {
 
 test("the other commands work on the simulated hosts, or refuse", async () => {
   assert.match(await run("report"), /Destroy the credentials/);
-  assert.match(await run("record"), /interrupted .*to retire: master-3\S+ .* exit status 0/);
+  assert.match(await run("record"), /interrupted .*retire master-3\S+ .* exit status 0/);
   const id = /.*(\d{6}-[0-9a-f]{6})(?:(?!\d{6}-[0-9a-f]{6}).)*interrupted/.exec(await run("record"))?.[1] ?? "";
   assert.match(await run(`record ${id}`), / plan [0-9a-f-]{14}, confirmed at the prompt /);
   const history = await run("stack history | cat");

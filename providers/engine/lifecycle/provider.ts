@@ -58,7 +58,7 @@ export const hideProperties = (properties: Properties, hidden: readonly string[]
     ]),
   );
 
-const stackOf = (news: Inputs): string | undefined => /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1];
+export const stackOf = (news: Inputs): string | undefined => /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1];
 
 export function engineProvider(kind: ResourceKind, session: () => Session): DynamicProvider {
   const lifecycle = lifecycleOf(kind);

@@ -114,12 +114,12 @@ export function outlineOf(plan: Plan): Outline {
         ? []
         : change.settings.acknowledge,
     ...plan.heading,
-    standing: withStack(plan.heading?.standing ?? describeStatusAfter(world, change, leavingNames)),
+    standing: inStack(plan.heading?.standing ?? describeStatusAfter(world, change, leavingNames)),
   };
 }
 
 /** Puts the stack's name before the segments of a status line. */
-export const withStack = (status: string): string =>
+export const inStack = (status: string): string =>
   invocation.stackName === undefined ? status : `stack ${escapeControls(invocation.stackName)} · ${status}`;
 
 /** Warns if a host that is acknowledged as gone answers. The user may have deleted the wrong entry. */

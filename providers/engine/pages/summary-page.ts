@@ -4,7 +4,7 @@ import { cliCommand, withPlainCommands } from "../../formats/text/own-command.ts
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { type HostReport, summarizeFollowUp } from "./follow-up.ts";
 import { labelledItems, pluralize, truncateItems, wrapHanging } from "./layout.ts";
-import { withStack } from "./outline.ts";
+import { inStack } from "./outline.ts";
 
 export interface RunSummaryInput {
   readonly retired: readonly string[];
@@ -98,7 +98,7 @@ export const summaryOutput = (summary: RunSummaryInput, by: string, at: Date): S
 export function renderRunSummary(summary: RunSummaryInput): string {
   const { seconds, status, troubles, backupDir, warnings } = summary;
   return [
-    `${headlineOf(summary)}: ${withStack(`took ${formatDuration(seconds)}`)}`,
+    `${headlineOf(summary)}: ${inStack(`took ${formatDuration(seconds)}`)}`,
     ...wrapHanging(status, "  ", "  "),
     ...degradedLines(summary.degraded ?? []),
     ...labelledItems("problems", troubles),

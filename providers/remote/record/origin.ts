@@ -7,7 +7,7 @@ import { invocation } from "../../formats/text/invocation.ts";
 import { programRoot } from "../../formats/text/own-command.ts";
 import { findEngineProcess } from "../machine/engine-command.ts";
 import { userName } from "../machine/process.ts";
-import { findProjectFolder, readProject, stackFileOf, stackNamesOf } from "../machine/project-files.ts";
+import { findProjectFolder, readProject, stackFileOf } from "../machine/project-files.ts";
 import type { RunBeginEntry } from "./entries.ts";
 
 type RunOrigin = Pick<RunBeginEntry, "user" | "sudo" | "from" | "machine" | "pid" | "project" | "plan" | "confirmed">;
@@ -52,9 +52,7 @@ export const setStackFile = (file: string): void => void (chosenStackFile = file
 export function runStack(): { stack?: string; file?: string | undefined } {
   const engine = chosenStackFile === undefined ? findEngineProcess() : undefined;
   const project = engine && tryOrUndefined(() => readProject(findProjectFolder(process.cwd())));
-  // The invocation has the engine's stack, unless that is the project's only one.
-  const [only, ...others] = project ? stackNamesOf(project) : [];
-  const name = invocation.stack ?? (process.env["PULUMI_STACK"] || (others.length === 0 ? only : undefined));
+  const name = invocation.stackName ?? process.env["PULUMI_STACK"];
   if (!name) return { file: chosenStackFile };
   const file = project && resolve(engine.cwd, engine.args.value("config-file") || stackFileOf(project, name));
   return { stack: name.replace(/^.*\//, ""), file: chosenStackFile ?? file };

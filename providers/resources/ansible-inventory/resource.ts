@@ -7,7 +7,6 @@ import { everyRole } from "../../engine/model/nodes.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { inventoryGroups } from "../../formats/inventory/files.ts";
 import { declaredHosts } from "../../formats/settings.ts";
-import { truncatedList } from "../../formats/text/quote.ts";
 import { commitInventory, moveHostVars, replaceInventoryFile, restoreHostVars } from "./apply.ts";
 
 export const ansibleInventory = {
@@ -27,7 +26,7 @@ export const ansibleInventory = {
   plan: planRemovalAndReturn,
   summarize: (steps) => {
     const files = steps.flatMap((step) => (step.do === "edit-inventory" ? [step.edit.before.path] : []));
-    return { what: "inventory", on: files.length > 0 ? `edit ${truncatedList(files, 2)}` : (steps[0]?.title ?? "") };
+    return { what: "inventory", on: files.length > 0 ? `edit ${files.join(", ")}` : (steps[0]?.title ?? "") };
   },
   removals: () => [{ from: "the cluster", onlyIfListedIn: "group", plan: planInventory }],
   actions: {

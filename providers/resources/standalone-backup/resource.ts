@@ -10,6 +10,7 @@ import {
   escapeForPulumi,
   refusalPage,
   unhideProperties,
+  stackOf,
 } from "../../engine/lifecycle/provider.ts";
 import { checkBackupFiles } from "../../engine/lifecycle/read.ts";
 import { ResourceCall } from "../../engine/lifecycle/resource-call.ts";
@@ -22,6 +23,7 @@ import { filterKeys, sortedKeysJson } from "../../formats/collections.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { messageOf } from "../../formats/text/explained-error.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { suggestEngineRun } from "../../remote/machine/engine-command.ts";
 import { hasApprovedPlan } from "../../remote/record/origin.ts";
 
 /** A new backup is taken if this input changes. Only a standalone resource has it. */
@@ -48,6 +50,7 @@ function standaloneProvider(kind: ResourceKind, shared: () => Session): DynamicP
   const withCall = <T>(olds: Outputs, news: Inputs, work: (call: ResourceCall) => Promise<T>): Promise<T> => {
     const { chain, settings, driver } = shared();
     const inputs = { ...unhideProperties(news), [kind.list]: addressesOf(settings.masters) };
+    suggestEngineRun(stackOf(inputs));
     return withSession(
       new Session({ ...chain, kinds: () => [kind] }, settings, driver, { only: "backup" }),
       (session) => work(new ResourceCall(kind, session, olds, inputs)),

@@ -353,9 +353,9 @@ test("a preview of retiring two masters lists every host's changes, and leaves e
     /note: This run does not remove the reference to master-3\.example\.com, master-4\.example\.com in \/etc\/hosts \(line \d+, \d+\) on master-0\.example\.com, /,
   );
   for (const host of threeStaying)
-    assert.match(seen.output, new RegExp(`${host}\\.example\\.com: /etc/etcd/etcd\\.conf: remove master-3`));
+    assert.match(seen.output, new RegExp(`${host}\\.example\\.com(?:, \\S+)*: /etc/etcd/etcd\\.conf: remove master-3`));
   for (const line of [
-    /node-0\.example\.com: \/etc\/sysconfig\/flanneld/,
+    /node-0\.example\.com(?:, \S+)*: \/etc\/sysconfig\/flanneld/,
     /-\s*master-3\.example\.com openshift_node_group_name/,
     /mv .*apiserver\.yaml/,
     /oc delete node master-3/,
@@ -495,7 +495,10 @@ test("… and showed each step once, followed by a summary and the manual follow
   const lines = page.split("\n").map((line) => line.trim());
   // The command for the details has a line of its own, because of its options.
   assert.ok(lines.length <= 25, page);
-  assert.match(lines[0] ?? "", /^master-3\.example\.com, master-4\.example\.com are retired: stack \S+ · took \d+ min \d+ s$/);
+  assert.match(
+    lines[0] ?? "",
+    /^master-3\.example\.com, master-4\.example\.com are retired: stack \S+ · took \d+ min \d+ s$/,
+  );
   assert.equal(lines[1], "3 of 3 masters ready, 3 of 3 etcd members healthy, 3 of 3 nodes ready");
   const all = lines.join(" ");
   for (const part of [

@@ -102,7 +102,10 @@ test("the preview shows the archive with its age and hash, and up takes both CAs
   assertSucceeded(seen);
   const backups = await stack.backups();
   assert.ok(seen.output.includes((backups["master-0.example.com"]?.sha256 ?? "none").slice(0, 12)), "its hash");
-  assert.doesNotMatch(seen.output, /master-0\.example\.com: (back up|stop the API server|stop the controllers)/);
+  assert.doesNotMatch(
+    seen.output,
+    /master-0\.example\.com(?:, \S+)*: (back up|stop the API server|stop the controllers)/,
+  );
   const ran = await stack.up();
   assertSucceeded(ran);
   assert.equal(await caFilesOn(newFirst), before0);

@@ -194,8 +194,7 @@ describe("check", () => {
     assert.deepEqual([hosts.permits, hosts.commands], [0, []]);
     assert.deepEqual(printedMessages, [
       "[FlannelNetwork] to do, in this order:",
-      `[FlannelNetwork]   1. ${label(m0)}`,
-      `[FlannelNetwork]   2. ${label(m1)}`,
+      `[FlannelNetwork]   1, 2. ${m0}, ${label(m1)}`,
     ]);
   });
 

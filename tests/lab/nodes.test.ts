@@ -64,7 +64,7 @@ test("a node that serves a volume is refused, and then the preview shows which p
   const ran = await stack.previewInBrief();
   assertSucceeded(ran);
   const page = onOneLine(ran);
-  assert.match(page, /Retire 3 nodes: infra-1, node-0, node-1 nodes: 12 → 9 · masters and etcd: unchanged/);
+  assert.match(page, /Retire 3 nodes: infra-1, node-0, node-1 stack \S+ · nodes: 12 → 9 · masters and etcd: unchanged/);
   assert.match(
     page,
     /1 load balancer lb-0, lb-1: remove infra-1 from router-http,.* 2 drain infra-1, node-0, then .*evict 3 pods .* 3 scale down default\/router 2 → 1/,

@@ -86,7 +86,7 @@ async function assertRebuilt(since: number, nodeCount = lostMasters.length): Pro
 async function assertAdopts(project: string): Promise<void> {
   const { typed } = shellIn(project);
   assert.match(await typed(up), /Adopt 3 masters/);
-  assert.match(await typed(up), /^Resources:\n +\d+ unchanged$/m);
+  assert.match(await typed(up), /^Nothing to do/m);
 }
 
 test("the bucket, the age key and the SSH key bring back the masters and the application", async (story) => {

@@ -48,7 +48,8 @@ export class ProgressDisplay {
   constructor(screen: Screen & { readonly rows?: number }, isLive = isWatched(screen), hasColours = true) {
     [this.#screen, this.#isLive, this.#hasColours] = [screen, isLive, isLive && hasColours && !process.env["NO_COLOR"]];
     process.once("exit", this.#removeFile);
-    printCommandsWith((text) => this.#replaceWith([], text));
+    // The commands belong on stderr, so they pass through here only if they would disturb the redrawn rows.
+    if (isLive && process.stderr.isTTY) printCommandsWith((text) => this.#replaceWith([], text));
   }
 
   /** The variables with which pulumi must be started. */

@@ -29,7 +29,8 @@ route() { found=$(ip route get "$1") || return
   field() { printf '%s\n' "$found" | sed -n "1s/.* $1 \([^ ]*\).*/\1/p"; }
   echo "$(field src) $(field dev) $(cat "/sys/class/net/$(field dev)/mtu")"; }
 unusable() { for ca; do
-  [ "$(openssl pkey -in "$ca/ca.key" -passin pass: -pubout 2>/dev/null)" = "$(openssl x509 -in "$ca/ca.crt" -noout -pubkey)" ] || echo "$ca"; done; }
+  public=$(openssl x509 -in "$ca/ca.crt" -noout -pubkey) && [ -n "$public" ] || { echo "could not read the public key of $ca/ca.crt" >&2; return 1; }
+  [ "$(openssl pkey -in "$ca/ca.key" -passin pass: -pubout 2>/dev/null)" = "$public" ] || echo "$ca"; done; }
 ${sh`each_name ${names}; part route route ${peer}; part unusable unusable ${caFolders}`}`);
 
 /** @throws QueryFailed */

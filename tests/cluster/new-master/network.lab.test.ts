@@ -96,6 +96,10 @@ it("the neighbour probe reports names, the route, and the CAs that cannot sign",
     unusableCas: caFolders.slice(1),
   });
   await assert.rejects(probe({ ...query, peer: "198.51.100.1" }), /unreachable/);
+  for (const silent of ["exit 1", "exit 0"]) {
+    host.fake("openssl", silent);
+    await assert.rejects(probe(query), /could not read the public key of \S+own\/ca\.crt/);
+  }
   host.fake("openssl", "echo 'openssl: not found' >&2; exit 127");
   await assert.rejects(probe(query), /openssl: not found/);
   assert.throws(() => parseNeighbourFacts(probeOutput({ route: "", unusable: "" }), { ...query, names: [] }), /route/);

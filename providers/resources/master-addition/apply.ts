@@ -75,8 +75,9 @@ export async function issueCertificates(context: StepContext, { host, orders, si
 const handshakeSeconds = maxListenSeconds / 2;
 
 export async function verifyTls(context: StepContext, { host, listeners, handshakes }: Step<"verify-tls">) {
+  await requireChangeAllowed(context);
   const untilVerified = new PassThrough();
-  const listening = remoteHostOf(context, host).ask(testListenersScript(listeners, etcdCaOfMaster), {
+  const listening = remoteHostOf(context, host).run(testListenersScript(listeners, etcdCaOfMaster), {
     what: "listening for the TLS test",
     deadline: maxListenSeconds,
     stdin: () => untilVerified,

@@ -169,7 +169,7 @@ function tlsStep({ name, derivation, world, change }: NewMaster, orders: readonl
   const listeners = { [apiPort]: api, ...(derivation.hasEtcd && { [etcdPod.port]: server, [etcdPod.peerPort]: peer }) };
   return {
     ...{ do: "verify-tls", host: name, listeners, handshakes },
-    title: `test ${handshakes.length} TLS connections between this host and the others, with temporary listeners on ports ${Object.keys(listeners).join(", ")} (read-only)`,
+    title: `start temporary listeners on ports ${Object.keys(listeners).join(", ")}, test ${handshakes.length} TLS connections between this host and the others, and stop the listeners`,
   };
 }
 

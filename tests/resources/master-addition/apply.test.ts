@@ -28,7 +28,11 @@ function contextWith(
 ): StepContext {
   const host = (name: string) => {
     const run = async (_script: string, options: CommandOptions) => ({ stdout: await answer(name, options) });
-    return { name, ask: run, run };
+    const ask = (script: string, options: CommandOptions) => {
+      assert.doesNotMatch(script, /s_server/, "a listener must be in the audit record");
+      return run(script, options);
+    };
+    return { name, ask, run };
   };
   const session = { host, requirePermission, set: "20260101-120000-abcdef" };
   return { change: changeWithout(3, []), session, log: () => undefined } as unknown as StepContext;
@@ -119,7 +123,13 @@ describe("issueCertificates", () => {
 describe("verifyTls", () => {
   const handshake = { host: "192.0.2.3", port: 2380, expects: newcomer, ca: "/ca.crt", stem: "/peer" };
   const handshakes = [newcomer, first].map((from) => ({ ...handshake, from }));
-  const step: Step<"verify-tls"> = { do: "verify-tls", title: "", host: newcomer, listeners: {}, handshakes };
+  const step: Step<"verify-tls"> = {
+    do: "verify-tls",
+    title: "",
+    host: newcomer,
+    listeners: { 2380: "/peer" },
+    handshakes,
+  };
   const refused = "192.0.2.3:2380 as a: Connection refused\n";
 
   /** @param answer what the handshakes of the first master print, by the number of the attempt */

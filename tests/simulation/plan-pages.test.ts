@@ -56,3 +56,11 @@ it("[slow] calls an unfinished restore a restore", async () => {
   assert.doesNotMatch(oneLineOf(plan), /Add master-4\S+ to \[masters\]/);
   assert.match(summary, /master-4\S+ is restored/);
 });
+
+it("the plan's row names the one master that gets etcd's CA", async () => {
+  const { plan } = await (await adoptedStack()).deleteLine(masterName(0)).mustUp();
+  assert.match(
+    oneLineOf(plan.replace(/ +\d+ s$/gm, "")),
+    /copy CAs etcd's CA to master-1; ca\.serial\.txt to master-1, master-2, master-3; back up master-1 again/,
+  );
+});

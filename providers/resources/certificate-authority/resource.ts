@@ -18,6 +18,8 @@ import { copyAdditionalCa, handOverCa } from "./apply.ts";
 import { planCaHolderBackups } from "./plan-backup.ts";
 import { planCaHandOvers } from "./plan.ts";
 
+const copiedFiles = { etcd: "etcd's CA", "take-signer": "additional CAs", openshift: "ca.serial.txt" };
+
 export const certificateAuthority = {
   type: "CertificateAuthority",
   name: "certificate-authority",
@@ -34,8 +36,11 @@ export const certificateAuthority = {
     const caHolderList = formatStepHosts(backups, change);
     if (backups.length === steps.length)
       return { what: "back up", on: `${caHolderList}, to include the CAs that it received` };
-    const backupText = backups.length === 0 ? "" : `, then back up ${caHolderList} again`;
-    return { what: "copy CAs", on: `copy the CA files to ${formatStepHosts(steps, change)}${backupText}` };
+    const copies = Object.entries(copiedFiles).flatMap(([kind, what]) => {
+      const own = steps.filter((step) => (step.do === "hand-over" ? step.authority : step.do) === kind);
+      return own.length === 0 ? [] : `${what} to ${formatStepHosts(own, change)}`;
+    });
+    return { what: "copy CAs", on: [...copies, ...(caHolderList ? [`back up ${caHolderList} again`] : [])].join("; ") };
   },
   actions: {
     "hand-over": {

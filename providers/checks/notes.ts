@@ -2,9 +2,7 @@
 import { findCaHolders } from "../actions/ca-holders.ts";
 import { mastersAwaitingRestart } from "../actions/plan-master-config.ts";
 import { describeHeldLeases, leaseHolders } from "../cluster/api/leases.ts";
-import type { CaName } from "../cluster/archive/archived-ca.ts";
-import { caDetails } from "../cluster/master/ca-transfer.ts";
-import { etcdUnit, masterPaths } from "../cluster/paths.ts";
+import { etcdUnit } from "../cluster/paths.ts";
 import {
   leavesAs,
   leavingHosts,
@@ -16,8 +14,9 @@ import {
 import { type PreflightCheck, capitalizeReason } from "../engine/model/check-result.ts";
 import { restartsAfterReturn } from "../engine/model/restart-reasons.ts";
 import { type Change, type World, isAcknowledgedGone } from "../engine/model/world.ts";
-import { pluralize } from "../engine/pages/layout.ts";
+import { formatUtcMinute, pluralize } from "../engine/pages/layout.ts";
 import { formatHosts } from "../engine/pages/outline.ts";
+import { groupBy } from "../formats/collections.ts";
 import { isReachable } from "../formats/facts.ts";
 import { joinSentences } from "../formats/text/explained-error.ts";
 import { pulumiCli } from "../formats/text/own-command.ts";
@@ -28,45 +27,30 @@ import { noFactsReason } from "./list-of-masters/advice.ts";
 export const checkGoneHosts: PreflightCheck = (world, change) => ({
   notes: retiringHosts(change)
     .filter((name) => isAcknowledgedGone(name, world, change))
-    .map((name) => {
+    .flatMap((name) => {
       const facts = world.hosts[name];
-      const reason = isReachable(facts)
-        ? ""
-        : `As expected, the host is unreachable. Cause: ${escapeAsOneLine(facts?.unreachable ?? noFactsReason)}`;
-      const formatNote = (steps: readonly string[], ...ifStarted: readonly string[]): string =>
-        [
-          `You acknowledged that ${name} is permanently gone.`,
-          ...ifStarted,
-          `These steps are skipped: ${steps.join("; ")}.`,
-          ...describeArchivedCas(world, change, name),
-          reason,
-        ].join(" ");
-      const caStep = "reading any CAs from its disk";
-      if (!leavesAs(name, change, "master"))
-        return formatNote(
-          [`backing up its ${masterPaths.etcdFolder}`, caStep, "stopping its etcd"],
-          `If ${name} ever starts again, the other members will reject its etcd. In that case, run \`systemctl disable --now ${etcdUnit}\` on ${name}.`,
-        );
-      const skippedSteps = [
-        "backing it up",
-        "draining it",
-        caStep,
-        "disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml)",
-        ...(change.settings.etcd.purge ? ["renaming its etcd data folder"] : []),
-        "stopping and disabling its node service",
+      const reason = isReachable(facts) ? "" : escapeAsOneLine(facts?.unreachable ?? noFactsReason);
+      const isMaster = leavesAs(name, change, "master");
+      const dataNote = change.settings.etcd.purge ? ", and its etcd data is not renamed" : "";
+      return [
+        `${name} is gone (${reason.replace(`${name}: `, "")}), so it is not backed up${isMaster ? ", drained" : ""} or stopped${dataNote}.`,
+        // The plan has a warning about starting a master again.
+        ...(isMaster ? [] : [`If ${name} ever starts again, run \`systemctl disable --now ${etcdUnit}\` on it.`]),
+        ...describeArchivedCas(world, change, name),
       ];
-      // The plan has a warning about starting a master again.
-      return formatNote(skippedSteps);
     }),
 });
 
 function describeArchivedCas(world: World, change: Change, name: string): string[] {
-  return (["openshift", "etcd"] as const satisfies readonly CaName[]).flatMap((ca) => {
-    const { handOvers } = findCaHolders(world, change, ca);
-    const [copy] = handOvers.flatMap(({ source }) => (source.host === name ? (source.archive ?? []) : []));
-    if (copy === undefined) return [];
-    return `The run copies ${caDetails[ca].what} from the backup archive ${copy.archive}, taken ${copy.takenAt}.`;
+  const copies = (["openshift", "etcd"] as const).flatMap((ca) => {
+    const sources = findCaHolders(world, change, ca).handOvers.map(({ source }) => source);
+    const copy = sources.find(({ host, archive }) => host === name && archive)?.archive;
+    return copy ? { ...copy, what: ca === "etcd" ? "etcd's CA" : "ca.serial.txt" } : [];
   });
+  return [...groupBy(copies, ({ archive }) => archive)].map(
+    ([archive, own]) =>
+      `The backup of ${formatUtcMinute(own[0].takenAt)} provides ${own.map(({ what }) => what).join(" and ")}: ${archive}`,
+  );
 }
 
 /** Reports which master holds the controllers' lease. If that master leaves, the run waits for another to take it. */

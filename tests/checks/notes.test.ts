@@ -29,29 +29,15 @@ describe("the note about a host that is gone", () => {
 
   it("lists the skipped steps and the cause", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), acknowledged(3)), [
-      "You acknowledged that master-3.example.com is permanently gone. " +
-        "These steps are skipped: backing it up; draining it; reading any CAs from its disk; " +
-        "disabling its static pods (controller.yaml, apiserver.yaml and etcd.yaml); stopping and disabling its node service. " +
-        "As expected, the host is unreachable. Cause: master-3.example.com: Timed out while waiting for handshake",
+      "master-3.example.com is gone (Timed out while waiting for handshake), so it is not backed up, drained or stopped.",
     ]);
   });
-  it("shows the archive from which a CA is taken", () => {
+  it("shows the archive from which the CAs are taken, once", () => {
     const archive = archivedCaOf([caFactsAt(serialPath, "1F"), caFactsAt(etcdPath, "0A")]);
-    const [note = ""] = notesOf(
-      checkGoneHosts,
-      { ...without(0), archives: { [master(0)]: [archive] } },
-      acknowledged(0),
-    );
-    for (const what of [
-      "the serial number file of OpenShift's CA \\(ca\\.serial\\.txt\\)",
-      "etcd's CA \\(/etc/etcd/ca\\)",
-    ])
-      assert.match(
-        note,
-        new RegExp(
-          `The run copies ${what} from the backup archive /srv/backups/2026-11-20\\.tar\\.gz, taken 2026-11-20T10:00:00\\.000Z`,
-        ),
-      );
+    const world = { ...without(0), archives: { [master(0)]: [archive] } };
+    assert.deepEqual(notesOf(checkGoneHosts, world, acknowledged(0)).slice(1), [
+      "The backup of 2026-11-20 10:00 UTC provides ca.serial.txt and etcd's CA: /srv/backups/2026-11-20.tar.gz",
+    ]);
   });
   it("appears once for each host", () => {
     const { change } = removalPlanOf(
@@ -61,14 +47,14 @@ describe("the note about a host that is gone", () => {
     );
     const world = unreachable(unreachable(healthyWorld(5, leavingHostNames(change)), master(3)), master(4));
     assert.deepEqual(
-      notesOf(checkGoneHosts, world, change).map((note) => /(\S+) is permanently gone/.exec(note)?.[1]),
+      notesOf(checkGoneHosts, world, change).map((note) => /(\S+) is gone/.exec(note)?.[1]),
       [master(3), master(4)],
     );
   });
   it("mentions the skipped renaming of etcd's data if `etcd.purge` is set", () => {
     const change = acknowledged(3);
     const purging = { ...change, settings: { ...change.settings, etcd: { hosts: {}, purge: true } } };
-    assert.match(notesOf(checkGoneHosts, without(3), purging)[0] ?? "", /; renaming its etcd data folder; stopping/);
+    assert.match(notesOf(checkGoneHosts, without(3), purging)[0] ?? "", /its etcd data is not renamed/);
   });
   it("does not appear if host-gone is not acknowledged, or if the host is reachable", () => {
     assert.deepEqual(notesOf(checkGoneHosts, without(3), removalPlanOf(4, [3]).change), []);
@@ -77,7 +63,7 @@ describe("the note about a host that is gone", () => {
   it("is part of Preflight's result, and causes no refusal", () => {
     const { refusals, transient, notes } = judge(without(3), acknowledged(3), mastersOf(4));
     assert.deepEqual([refusals, transient], [[], []]);
-    assert.equal(notes.filter((note) => note.includes(`${master(3)} is permanently gone`)).length, 1);
+    assert.equal(notes.filter((note) => note.includes(`${master(3)} is gone`)).length, 1);
   });
 });
 

@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { isSecretSetting } from "../providers/formats/check-settings.ts";
 import { mapValues } from "../providers/formats/collections.ts";
-import type { SettingsInput } from "../providers/formats/settings.ts";
+import type { Risk, SettingsInput } from "../providers/formats/settings.ts";
 import { escapeControls } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
 
@@ -24,7 +24,9 @@ type WithInputs<T, Parent = ""> = T extends readonly unknown[]
  * The keys of docs/reference/configuration.md, with the same names and defaults. A key that is set here overrides the
  * stack's `openshift-masters:<key>`. Addresses, secrets and `backup.stamp` may be `Input`s.
  */
-export type ControlPlaneSettings = WithInputs<Partial<SettingsInput>>;
+export type ControlPlaneSettings = WithInputs<
+  Partial<Omit<SettingsInput, "acknowledge"> & { acknowledge: Risk[] | undefined }>
+>;
 
 type Path = readonly string[];
 

@@ -124,9 +124,12 @@ test("a preview gets as far with pnpm, when the package is the only dependency",
 });
 
 describe("a TypeScript project that pnpm installed", () => {
+  const documentedRisks = readFileSync(join(checkoutRoot, "docs/reference/risks.md"), "utf8").match(
+    /(?<=^\| \[?`)[^`]+/gm,
+  );
   /** An expected error that does not occur is an error too, so this fails to compile if a type is `any`. */
   const consumer = `import type * as pulumi from "@pulumi/pulumi";
-import { ControlPlane, type EtcdSnapshot } from "openshift-masters";
+import { ControlPlane, type ControlPlaneSettings, type EtcdSnapshot, type Risk } from "openshift-masters";
 import { etcd } from "openshift-masters/program";
 
 const plane = new ControlPlane("plane", { masters: { m0: { address: "192.0.2.1" } } });
@@ -139,6 +142,12 @@ plane.backups.apply((backups) => backups["m0"].unknown);
 export const unknown = ({ snapshot }: EtcdSnapshot) => snapshot.unknown;
 // @ts-expect-error
 export const leader: pulumi.Output<number> = etcd.leader;
+export const risks: ControlPlaneSettings = { acknowledge: ${JSON.stringify(documentedRisks)} };
+export const gone = (hosts: string[]): Risk[] => hosts.map((host): Risk => \`host-gone:\${host}\`);
+// @ts-expect-error
+export const mistyped: ControlPlaneSettings = { acknowledge: ["even-member"] };
+// @ts-expect-error
+export const withoutHost: ControlPlaneSettings = { acknowledge: ["host-gone"] };
 `;
   const strict = { strict: true, target: "es2020" };
   /** The options of Pulumi's TypeScript template. It does not set `esModuleInterop`. */

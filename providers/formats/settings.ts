@@ -178,7 +178,18 @@ const riskForms = [
   "balancer-forgotten:<name>",
   "resume:<name>",
   "lone-server:<pool>",
-];
+] as const;
+
+type WithSubject<Form> = Form extends `${infer Kind}:${string}` ? `${Kind}:${string}` : Form;
+
+/** An item of `acknowledge`. See docs/reference/risks.md. */
+export type Risk = WithSubject<(typeof riskForms)[number]>;
+
+const riskPattern = riskForms
+  .join("|")
+  .replaceAll("[:<id>]", "(:[0-9a-f]{8,64}(:[0-9A-Fa-f-]{36})?)?")
+  .replaceAll("<pool>", "[A-Za-z0-9_.:-]+")
+  .replace(/<\w+>/g, "[a-z0-9.-]+");
 
 /** Describes what an invalid `acknowledge` item should be. For a known risk, only the form of that risk is shown. */
 function describeExpectedRisk(item: unknown): string {
@@ -394,14 +405,7 @@ export const settingsSchema = z.strictObject({
     .default("keep")
     .describe("With `clean`, the entries of retired hosts are deleted from /etc/hosts on the configured hosts."),
   acknowledge: z
-    .array(
-      z
-        .string()
-        .regex(
-          /^(below-three-masters|even-members|one-master|authority-lost|second-member|lone-server:[A-Za-z0-9_.:-]+|(host-gone|member-down|evict-bare-pods|local-data|stuck-pods|lost-replicas|egress-lost|address-lost|key-lost|writes-lost|login-lost|no-host-left|etcd-list|balancer-forgotten|resume):[a-z0-9.-]+|(machine-changed|member-changed):[a-z0-9.-]+(:[0-9a-f]{8,64}(:[0-9A-Fa-f-]{36})?)?)$/,
-          { error: ({ input }) => describeExpectedRisk(input) },
-        ),
-    )
+    .array(z.string().regex(new RegExp(`^(${riskPattern})$`), { error: ({ input }) => describeExpectedRisk(input) }))
     .default([])
     .describe(
       "The names of the risks that you accept. If you can override an error, its message shows the name to add here.",

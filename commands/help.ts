@@ -97,12 +97,16 @@ To enable completion in bash or zsh, run:
 Exit status:
   0  The command succeeded.
   1  The command was refused or failed.
+  2  The stack or project does not exist, or no stack was chosen.
   Commands that are passed to Pulumi return Pulumi's exit status.
 
 ${renderExample(cliCommand("pulumi", "preview"))}
 
 ${manualLink("README.md")}
 `;
+
+/** This has an exit status of its own, so that a monitor can tell a mistyped stack from a finding. */
+export const isUnknownStack = (error: unknown): boolean => error instanceof Refusal && error.code === "stack-unknown";
 
 /** Runs a command, and prints an expected error with a link to the manual. A usage error links to the command's page. */
 export async function withErrorPage(name: CommandName | undefined, run: () => Promise<number>): Promise<number> {
@@ -114,7 +118,7 @@ export async function withErrorPage(name: CommandName | undefined, run: () => Pr
     const isUsageError = error instanceof Refusal && error.code === "usage";
     const location = isUsageError && name !== undefined ? helpByName[name].manual : undefined;
     process.stderr.write(`${renderError(error, terminalColumns(), location)}\n`);
-    return 1;
+    return failures.some(isUnknownStack) ? 2 : 1;
   }
 }
 

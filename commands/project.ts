@@ -56,7 +56,7 @@ export const workingFolder = (): string => (isCheckout && !hasCwdOption ? progra
 export const projectFolder = (): string => findProjectFolder(workingFolder());
 
 export const noProjectRefusal = (): Refusal =>
-  new Refusal("settings", {
+  new Refusal("stack-unknown", {
     summary: `There is no project in ${workingFolder()}.`,
     fix: [
       `To create one, run \`${cliCommand("init")}\`.`,

@@ -33,7 +33,7 @@ export function chooseStack(
   const existing = (file: string): string => {
     if (existsSync(file)) return file;
     if (project.file === undefined && configFile === undefined) throw noProjectRefusal();
-    throw new Refusal("settings", {
+    throw new Refusal("stack-unknown", {
       summary: `The stack configuration ${file} does not exist.`,
       fix: "Select an existing stack with --stack, or pass its configuration file with --config-file.",
     });
@@ -50,12 +50,12 @@ function onlyStack(project: PulumiProject): string {
   const [stack, ...more] = stacks;
   if (stack === undefined && projectFile === undefined) throw noProjectRefusal();
   if (stack === undefined)
-    throw new Refusal("settings", {
+    throw new Refusal("stack-unknown", {
       summary: `No stack configuration (Pulumi.<stack>${ending}) was found in ${stackFolder}.`,
       fix: `To create one, run \`${cliCommand("init")}\`. Or pass another project's folder with --cwd.`,
     });
   if (more.length > 0)
-    throw new Refusal("settings", {
+    throw new Refusal("stack-unknown", {
       summary: `The project has several stacks: ${stacks.join(", ")}.`,
       fix: "Select a stack with --stack, or set the environment variable PULUMI_STACK.",
     });

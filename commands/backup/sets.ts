@@ -19,11 +19,15 @@ import { hostLoginSettings, type Settings } from "../../providers/formats/settin
 import { messageOf } from "../../providers/formats/text/explained-error.ts";
 import { cliCommand } from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine, escapeControls } from "../../providers/formats/text/quote.ts";
-import { Refusal } from "../../providers/formats/text/refusal.ts";
+import { Refusal, undefinedIfRefused } from "../../providers/formats/text/refusal.ts";
 import { combinedError } from "../../providers/remote/machine/concurrently.ts";
 import { expandHome } from "../../providers/remote/machine/home.ts";
+import { readProject } from "../../providers/remote/machine/project-files.ts";
 import { alignColumns } from "../../providers/remote/record/show.ts";
 import type { ConnectionPool } from "../../providers/remote/ssh/connections.ts";
+import { isUnknownStack } from "../help.ts";
+import { projectFolder } from "../project.ts";
+import { chooseStack } from "../stack-file.ts";
 import { needingBackupSettings, openStack, passphraseVariable, type StackOptions } from "../stack-settings.ts";
 
 export interface SetsOptions extends StackOptions {
@@ -84,13 +88,16 @@ export async function listSets(options: SetsOptions): Promise<number> {
 
 export async function checkSets(options: SetsOptions): Promise<number> {
   const { maxAgeSeconds, json, quiet } = options;
+  const choose = () => chooseStack(readProject(projectFolder()), options, process.env["PULUMI_STACK"]);
+  const { file, name: stack = file } = undefinedIfRefused(choose) ?? {};
+  let failure: unknown;
   const { local, offSite, catalogue } = await openFolder(needingBackupSettings({ ...options, quiet: true }))
     .then((folder) => checkBackupSets(folder, { ...options, now: Date.now() }))
     // A monitor gets its one line even if the configuration is broken.
-    .catch((error: unknown): Awaited<ReturnType<typeof checkBackupSets>> => ({
-      local: { problems: [escapeAsOneLine(messageOf(error))] },
-      offSite: undefined,
-    }));
+    .catch((error: unknown): Awaited<ReturnType<typeof checkBackupSets>> => {
+      failure = error;
+      return { local: { problems: [escapeAsOneLine(messageOf(error))] }, offSite: undefined };
+    });
   const problems = backupProblemsOf({ local, offSite });
   const ok = problems.length === 0;
   const checked = catalogue?.store?.setNamed(offSite?.set ?? "");
@@ -98,11 +105,12 @@ export async function checkSets(options: SetsOptions): Promise<number> {
     checked?.isSigned === false
       ? `${describeNewestUsable(local.set, undefined)} ${describeUnsigned(checked.name)}`
       : describeNewestUsable(local.set, offSite?.set);
-  const message = ok
-    ? `OK: The last backup is ${formatAge(local.ageSeconds ?? 0)} old. ${usable}`
-    : `FAILED: ${problems.join(" ")} ${usable}`;
-  if (json) printJson({ ok, message, maxAgeSeconds, local, offSite });
-  else if (!ok || !quiet) console.log(message);
+  const found = ok ? [`The last backup is ${formatAge(local.ageSeconds ?? 0)} old.`] : problems;
+  const subject = stack === undefined ? [] : `Stack ${escapeAsOneLine(stack)}:`;
+  const message = [ok ? "OK:" : "FAILED:", subject, found, failure ? [] : usable].flat().join(" ");
+  if (json) printJson({ ok, stack, message, maxAgeSeconds, local, offSite });
+  if (isUnknownStack(failure)) throw failure;
+  if (!json && (!ok || !quiet)) console.log(message);
   return ok ? 0 : 1;
 }
 

@@ -70,7 +70,7 @@ export function commandReference(): string {
     "`up` has these options in addition to Pulumi's:",
     renderOptions(filterKeys(helpByName.up.options, (option) => /^--(?:approved|table)/.test(option))),
     "## Stack selection",
-    `The commands ${withStackOptions.join(", ")} share these options. They read the stack's file and the defaults in \`Pulumi.yaml\`, but not Pulumi ESC environments. They ignore \`stack select\`, because a cron job would otherwise use whichever stack somebody selected last.`,
+    `The commands ${withStackOptions.join(", ")} share these options. They read the stack's file and the defaults in \`Pulumi.yaml\`, but not Pulumi ESC environments. They ignore \`stack select\`, because a cron job would otherwise use whichever stack somebody selected last. If the stack or the project does not exist, or the choice is ambiguous, they exit with 2.`,
     renderOptions({
       ...filterKeys(
         stackHelp("Print only the result. `backup` and `drill` print only what needs attention."),

@@ -71,8 +71,8 @@ test("[slow] a drill that cannot run replaces the previous page, and is reported
     const { status, stderr } = runCli(["drill", "-C", folder, "--quiet", "--html", "--output", "drill.html"]);
     const page = readFileSync(join(folder, "drill.html"), "utf8");
     const report = drillSchema.parse(JSON.parse(runCli(["drill", "-C", folder, "--json"]).stdout));
-    assert.deepEqual([status, report.result], [1, "not tried"]);
     assert.ok(page.includes(`<h1>${stack}The drill COULD NOT RUN</h1>`));
+    assert.deepEqual([status, report.result], [folder === empty ? 1 : 2, "not tried"]);
     for (const text of [stderr, page, report.cause ?? ""]) assert.match(text, cause);
   }
   assert.equal((await Catalogue.open({ archive: join(empty, "backups") })).drills.last.notTried?.result, "not tried");

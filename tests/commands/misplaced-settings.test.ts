@@ -73,7 +73,10 @@ test("[slow] with a misplaced `backup` setting, `backup` and `backup check` fail
   for (const words of [["--quiet"], ["--host", "m0=127.0.0.1"], ["check"]]) {
     const { status, stdout, stderr } = runCli(["backup", ...words, "-C", folder]);
     assert.equal(status, 1);
-    assert.match(stdout + stderr, /^(?:Error|FAILED): \S+ has a misplaced [^]*line 6: `openshift-masters:backup`/m);
+    assert.match(
+      stdout + stderr,
+      /^(?:Error|FAILED: Stack prod): \S+ has a misplaced [^]*line 6: `openshift-masters:backup`/m,
+    );
   }
   assert.deepEqual(readdirSync(folder), ["Pulumi.prod.yaml", "Pulumi.yaml"]);
 });

@@ -24,13 +24,37 @@ function archiveOf(words: readonly string[], environment = {}): string {
 test("[slow] with two stacks, every command refuses to guess", () => {
   for (const command of ["backup", "drill", "doctor", "record", "lock show", "restore --host m0 --from a.tar"]) {
     const { status, stderr } = runCli([...command.split(" "), "--cwd", two]);
-    assert.equal(status, 1, command);
+    assert.equal(status, 2, command);
     assert.match(
       stderr,
       /^Error: The project has several stacks: prod, staging\.\s+Select a stack with --stack/,
       command,
     );
   }
+});
+
+test("[slow] a stack that does not exist has its own exit status, and is no finding about the backups", () => {
+  for (const command of ["backup check", "backup list", "backup", "doctor", "report", "recover", "lock show"]) {
+    const { status, stdout, stderr } = runCli([...command.split(" "), "--stack", "nope", "--cwd", two]);
+    assert.deepEqual([status, stdout], [2, ""], command);
+    assert.match(
+      stderr,
+      /^Error: The stack configuration \S+nope\.yaml does not exist[^]*code: stack-unknown/,
+      command,
+    );
+  }
+});
+
+test("`backup check` names its stack, and reports no missing set if it could not look", () => {
+  const check = (folder: string, ...words: string[]) => runCli(["backup", "check", "-C", folder, ...words]);
+  const empty = check(two, "--stack", "prod");
+  assert.equal(empty.status, 1);
+  assert.match(empty.stdout, /^FAILED: Stack prod: .* No usable set was found/);
+  const broken = check(writeProject({ "Pulumi.only.yaml": "config: [" }), "--json");
+  const unknown = check(two, "--stack", "nope", "--json");
+  const [ofBroken, ofUnknown] = [broken, unknown].map(({ stdout }) => JSON.parse(stdout) as Record<string, unknown>);
+  assert.deepEqual([broken.status, ofBroken?.["stack"], unknown.status, ofUnknown?.["ok"]], [1, "only", 2, false]);
+  assert.doesNotMatch(broken.stdout + unknown.stdout, /usable set/);
 });
 
 test("the options come first, then PULUMI_STACK, then the only stack", () => {

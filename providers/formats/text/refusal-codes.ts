@@ -285,6 +285,7 @@ const otherErrorsDocs = `${errorsPage}#other-errors`;
 const otherCodeLocations = {
   settings: "docs/reference/configuration.md",
   usage: "docs/reference/commands.md",
+  "stack-unknown": "docs/reference/commands.md#stack-selection",
   "change-refused": otherErrorsDocs,
   "run-partial": otherErrorsDocs,
   "command-unsafe": otherErrorsDocs,

@@ -68,7 +68,7 @@ test("`check` finds a damaged object, and the next upload replaces it", async ()
   damageFile(objectOf(`etcd-snapshot-m0-${second}.db`));
   assert.deepEqual(project.cli("backup", "check", ...anyAge), {
     status: 1,
-    stdout: `FAILED: Backup set ${second} is damaged off-site. The newest usable set is ${second} on this machine, and ${first} off-site.\n`,
+    stdout: `FAILED: Stack prod: Backup set ${second} is damaged off-site. The newest usable set is ${second} on this machine, and ${first} off-site.\n`,
     stderr: "",
   });
   assert.deepEqual((await project.upload(second)).uploaded, [second]);

@@ -4,6 +4,7 @@ import { lastDrillsSchema } from "../../providers/backup/drill/collect-last-dril
 import { memberCountRisks } from "../../providers/checks/broken-hosts.ts";
 import { findDependents } from "../../providers/checks/dependents/dependents.ts";
 import { isFailedCheck } from "../../providers/checks/not-checked.ts";
+import { findStaleRisks } from "../../providers/checks/stale-risks.ts";
 import { isServerUp, toggleableApiLines } from "../../providers/cluster/haproxy/server-state.ts";
 import { isFreshInstall } from "../../providers/cluster/master/facts.ts";
 import { changeOf, withRetirements } from "../../providers/engine/ledger/change.ts";
@@ -208,6 +209,7 @@ export function checkRetirement(
   const { notes, routine = [], left = [], degraded = [], dependents } = withRisks;
   const seconds =
     faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));
+  const accept = acknowledgeLine(acknowledge, findStaleRisks({ world, change }), risks);
   const reasons = faults.length > 0 ? faults : against;
   // A failure that may clear within a minute is not worth a look while its likely cause is known.
   const causes = findings.filter((each) => !isFailedCheck(each));
@@ -224,7 +226,7 @@ export function checkRetirement(
     against: refusalTexts(reasons),
     obstacles: refusalTexts(obstacles),
     risks,
-    ...(faults.length > 0 || risks.length === 0 ? {} : { accept: acknowledgeLine(acknowledge, risks) }),
+    ...(faults.length > 0 || risks.length === 0 ? {} : { accept }),
     ...(seconds === undefined ? {} : { seconds: Math.round(seconds) }),
     ...(dependents && world.storage && { dependents: [...dependents] }),
     uncheckedDependents: findDependents(name, world, change).unchecked.map(({ text }) => escapeAsOneLine(text)),

@@ -21,6 +21,7 @@ import {
   pluralize,
   toPage,
   wrapBullets,
+  wrapHanging,
   wrapText,
   wrapSegments,
 } from "../../providers/engine/pages/layout.ts";
@@ -116,36 +117,40 @@ export function recoverySummaryPage(
   );
   const nodes = records.find(({ step }) => step.do === "await-nodes")?.record as NodesResult | undefined;
   const notReady = Object.entries(nodes?.notReady ?? {}).map(([name, reason]) => `${name}: ${reason}`);
+  const old = [...(record.rebuilt.length > 0 ? [] : ["member.before-recovery-* on each member"]), ...copies];
+  const data = [
+    `${notReady.length === 0 ? "The masters' Nodes are Ready. " : ""}etcd has ${pluralize(record.members.length, "member")}${built ? `, from revision ${built.revision}` : ""}.`,
+    ...(built?.discarded
+      ? [
+          `etcd discarded ${pluralize(built.discarded, "log entry", "log entries")} that the member did not know to be committed. A client may have seen such a write succeed.`,
+        ]
+      : []),
+    ...(built?.wasCompacted
+      ? ["The data had an alarm or exceeded its quota. It was compacted and defragmented, and has no alarm now."]
+      : []),
+    ...(record.rebuilt.length > 0
+      ? [`These masters were rebuilt from their archives: ${record.rebuilt.join(", ")}.`]
+      : []),
+    ...(old.length > 0 ? [`The old data is in ${old.join(", and in ")}.`] : []),
+    ...untestedNotes(testRestoreIn(records)),
+    `Retention keeps this recovery's backup sets until you delete ${keptSetsPath(archive, record.id)}${
+      survey.change.settings.backup.remote === undefined ? "" : `, and then each off-site ${keptMarker(record.id)}`
+    }.`,
+  ];
+  const next = [...manualRecoverySteps(input).map((text) => [text]), ...stepsAfterRecovery(survey, input)];
   return toPage([
     `The recovery ${record.id} is finished. The API accepts writes.`,
-    ...(notReady.length === 0 ? ["The masters' Nodes are Ready."] : pageSection("These Nodes are not Ready", notReady)),
-    ...pageSection("Data", [
-      `etcd has ${pluralize(record.members.length, "member")}${built ? `, and started at revision ${built.revision}` : ""}.`,
-      ...(built?.discarded
-        ? [
-            `etcd discarded ${pluralize(built.discarded, "log entry", "log entries")} that the member did not know to be committed. A client may have seen such a write succeed.`,
-          ]
-        : []),
-      ...(built?.wasCompacted
-        ? ["The data had an alarm or exceeded its quota. It was compacted and defragmented, and has no alarm now."]
-        : []),
-      record.rebuilt.length > 0
-        ? `These masters were rebuilt from their archives: ${record.rebuilt.join(", ")}.`
-        : "The old data is beside the new on each member, as member.before-recovery-*.",
-      ...copies.map((path) => `A copy of it is in ${path}.`),
-      ...untestedNotes(testRestoreIn(records)),
-      `Retention keeps this recovery's backup sets until you delete ${keptSetsPath(archive, record.id)}${
-        survey.change.settings.backup.remote === undefined ? "" : `, and then each off-site ${keptMarker(record.id)}`
-      }.`,
-    ]),
+    ...data.flatMap((text) => wrapText(text, pageColumns)),
+    ...pageSection("These Nodes are not Ready", notReady),
     ...pageSection(
       "Failed; do this manually",
       [...postponed].map(
         ([host, reason]) => `${host} may still list the lost hosts, and its node service was not restarted. ${reason}`,
       ),
     ),
-    ...pageSection("Manual steps", manualRecoverySteps(input)),
-    ...pageSection("Next, in this order", stepsAfterRecovery(survey, input)),
+    "",
+    "Next, in this order:",
+    ...next.flatMap(([text = "", ...lines], at) => [...wrapHanging(text, `${at + 1}. `, "   "), ...lines]),
   ]);
 }
 

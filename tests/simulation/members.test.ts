@@ -274,7 +274,7 @@ describe("a remaining member that is down", () => {
     );
     assert.ok(
       run.notes.includes(
-        `The acknowledgement \`${down}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`,
+        `Remove \`${down}\` from \`openshift-masters:acknowledge\`. It is not needed now, and a later run could use it without asking you.`,
       ),
     );
   });

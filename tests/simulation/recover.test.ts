@@ -125,7 +125,7 @@ describe("after a recovery", () => {
     const { summary } = await recovered(stack, withoutTwo);
     assert.match(
       summary,
-      /Delete the entries of master-0\S+ master-2\S+ .* Add host-gone:.*, below-three-masters to .* API is briefly down again.* Put one entry back at a time/,
+      /Delete the entries of master-0, master-2, .*\[host-gone:.*, below-three-masters\] .* API is briefly down again.* Replace master-0, master-2, one at a time/,
     );
     const outage = /Warning: Only one master remains, so the API is unavailable/;
     deleteGone(stack, withoutTwo.gone);

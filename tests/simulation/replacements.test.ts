@@ -58,7 +58,7 @@ describe("a master's machine is lost, and an empty machine has its name and addr
     const next = await quickUp(stack);
     assert.deepEqual(next.steps, []);
     assert.doesNotMatch(next.notes.join("\n"), /different machine|has been replaced/);
-    assert.match(next.notes.join("\n"), /Remove `machine-changed\S+ from \S+ It is no longer needed/);
+    assert.match(next.notes.join("\n"), /Remove `machine-changed\S+ from \S+ It is not needed now/);
   }
 
   it("[slow] one run takes a snapshot, restores its files, replaces the dead member, and only then sends it clients", async () => {

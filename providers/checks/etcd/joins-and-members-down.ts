@@ -4,7 +4,7 @@ import { etcdPod, masterPaths } from "../../cluster/paths.ts";
 import { membersDown, rejoiningMasters, staysAs } from "../../engine/model/change-hosts.ts";
 import type { PreflightCheck } from "../../engine/model/check-result.ts";
 import { matchingMembers, stayingEtcd } from "../../engine/model/members.ts";
-import { type World, memberDownRisk } from "../../engine/model/world.ts";
+import type { World } from "../../engine/model/world.ts";
 import { isReachable } from "../../formats/facts.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
@@ -40,20 +40,12 @@ function refuseUnhealthyRejoin(host: string, { hosts }: World): Refusal[] {
   return [new Refusal("join-unfinished", explanation, { about: host, remedies: ["repair-etcd", "leave-etcd"] })];
 }
 
-export const checkMembersDown: PreflightCheck = ({ hosts }, change) => {
-  const memberDownNotes = membersDown(change).map((name) => {
+export const checkMembersDown: PreflightCheck = ({ hosts }, change) => ({
+  notes: membersDown(change).map((name) => {
     const facts = hosts[name];
     const reason = isReachable(facts)
       ? (facts.etcd?.detail ?? facts.etcdOutput)
       : escapeAsOneLine(facts?.unreachable ?? "");
     return `The etcd member on ${name} is down, as you acknowledged. It counts as failed for the quorum. ${masterPaths.etcdFolder} on that host is not backed up or edited until the member recovers. The health check failed: ${reason}`;
-  });
-  const neededRisks = membersDown(change).map((name) => memberDownRisk(name));
-  const unneededRiskNotes = change.settings.acknowledge
-    .filter((risk) => risk.startsWith(memberDownRisk("")) && !neededRisks.includes(risk))
-    .map(
-      (risk) =>
-        `The acknowledgement \`${risk}\` is no longer needed. Remove it from \`openshift-masters:acknowledge\`.`,
-    );
-  return { notes: [...memberDownNotes, ...unneededRiskNotes] };
-};
+  }),
+});

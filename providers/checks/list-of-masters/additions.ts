@@ -29,11 +29,12 @@ import { type ResourcePlans, planHostStage } from "../../engine/model/resource-p
 import { pendingArchive } from "../../engine/model/returns.ts";
 import { type Change, type Observation, type World, observedNode, observedNodes } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
-import { type HostAddresses, ifReachable } from "../../formats/facts.ts";
+import { ifReachable } from "../../formats/facts.ts";
 import { machineOf } from "../../formats/machines.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
+import { refusalsOfCauses } from "../finding-refusals.ts";
 import { confirmedMachine } from "../host-identities.ts";
 import { checkSickHosts } from "../sick-hosts.ts";
 import { checkSiteForNewMaster } from "./new-master-site.ts";
@@ -135,29 +136,20 @@ export function refuseUnsafeMove(world: World, change: Change): Refusal[] {
 export function withAdditionChecks(
   general: PreflightResult,
   { world, change }: Observation,
-  before: HostAddresses | undefined,
   plans: ResourcePlans,
 ): PreflightResult {
-  // A machine that cannot be reached may be empty, so it is no use to list everything that the cluster lacks of it.
-  const unseen = general.refusals.filter(
-    ({ code, host }) => code === "host-unreachable" && before && !(host in before) && !observedNode(host, world),
-  );
-  if (unseen.length > 0) return { ...general, refusals: unseen, transient: [] };
   const name = masterToBuild(change);
   const facts = ifReachable(world.hosts[name ?? ""]);
   if (name === undefined || facts === undefined || isNodeRestored(name, world, change)) return general;
   const host = { name, facts, hasEtcd: returningHosts(change)[name]?.roles.includes("etcd") === true, verb: "added" };
   const joins = host.hasEtcd && hasMember(name, world, change) === false;
+  const fitness = filterKeys(world.fitness ?? {}, (each) => each === name);
+  const sick = checkSickHosts({ ...world, fitness }, change, undefined, [], []);
   const result = mergeCheckResults([
     general,
     checkSiteForNewMaster(name, world, change),
-    checkSickHosts(
-      { ...world, fitness: filterKeys(world.fitness ?? {}, (each) => each === name) },
-      change,
-      undefined,
-      [],
-      [],
-    ),
+    // If the addition cannot be planned, the step that starts the node service is missing too.
+    { ...sick, refusals: sick.refusals?.filter(({ code }) => code !== "node-service-stopped") ?? [] },
     {
       refusals: [
         ...refuseUsedIdentity(name, world, change),
@@ -171,7 +163,11 @@ export function withAdditionChecks(
   ]);
   const planHost = () => planHostStage(world, beforeRetirements(change), plans);
   const unplanned = result.refusals.length > 0 ? [] : catchRefusals(planHost);
-  return mergeCheckResults([result, { refusals: unplanned, notes: joins ? toleranceNotes(name, world, change) : [] }]);
+  const notes = joins ? toleranceNotes(name, world, change) : [];
+  return mergeCheckResults([
+    { ...result, ...refusalsOfCauses(result, []) },
+    { refusals: unplanned, notes },
+  ]);
 }
 
 /** An empty machine has neither a member nor a Node, so these would be another machine's. */

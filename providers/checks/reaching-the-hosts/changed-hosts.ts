@@ -1,4 +1,4 @@
-/** Checks for hosts that were replaced or dropped since the last `up`, and for unnecessary acknowledgements. */
+/** Checks for hosts that were replaced or dropped since the last `up`. */
 import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
 import {
   allWithRole,
@@ -8,12 +8,10 @@ import {
   leavingMembers,
   retiringHosts,
   returningHosts,
-  stayingHosts,
 } from "../../engine/model/change-hosts.ts";
-import { type PreflightCheck, type PreflightResult, capitalizeReason } from "../../engine/model/check-result.ts";
+import { type PreflightResult, capitalizeReason } from "../../engine/model/check-result.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { isCloneOf, machineConfirmation } from "../../formats/machines.ts";
-import { hasRole } from "../../formats/roles.ts";
 import { pulumiCli } from "../../formats/text/own-command.ts";
 import { type Remedy, Refusal, refusalTexts } from "../../formats/text/refusal.ts";
 import {
@@ -66,15 +64,6 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
         { about: name, risks: [forgottenBalancerRisk(name)], remedies: ["undo-edit"] },
       ),
   );
-  // Report acknowledgements that are no longer needed, because they might hide the next unexpected change.
-  const unneededRiskNotes = comparisons.flatMap((compared) => {
-    const { name, what, seen, stored } = compared;
-    const risk = identityRiskOf(what, name);
-    const entries = change.settings.acknowledge.filter((entry) => entry === risk || entry.startsWith(`${risk}:`));
-    return seen[what] !== undefined && stored[what] !== undefined && describeIdChange(compared) === undefined
-      ? entries.map((entry) => `Remove \`${entry}\` from \`openshift-masters:acknowledge\`. It is no longer needed.`)
-      : [];
-  });
   return {
     refusals: [
       ...refuseChangedIds("machine"),
@@ -82,7 +71,7 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
       ...(masters.length > 0 ? balancerRefusals : []),
     ],
     transient: [],
-    notes: [...(hasRemoval ? [] : refusalTexts(refuseChangedIds("member"))), ...unneededRiskNotes],
+    notes: hasRemoval ? [] : refusalTexts(refuseChangedIds("member")),
     left: Object.keys(returningHosts(change)).flatMap((master) =>
       forgottenBalancers.map(
         (name) =>
@@ -91,20 +80,6 @@ export function checkChangedHosts(world: World, change: Change, lastUp: LastUpSt
     ),
   };
 }
-
-/** Matches the risks that apply to the removal of one host, and captures the host's name. */
-const removalRiskPattern = /^(?:host-gone|evict-bare-pods|local-data|stuck-pods|lost-replicas|login-lost):(.*)$/;
-
-/** Warns if a removal risk is acknowledged for a host that stays, since it would go unnoticed at a later retirement. */
-export const checkEarlyAcknowledgements: PreflightCheck = (_world, change) => ({
-  notes: change.settings.acknowledge.flatMap((risk) => {
-    const [, name = ""] = removalRiskPattern.exec(risk) ?? [];
-    const mayLeave =
-      name in change.settings.etcd.hosts || (change.settings.retireNodes && name in change.settings.nodes);
-    if (!hasRole({ ...stayingHosts(change), ...returningHosts(change) }, name, "master") && !mayLeave) return [];
-    return `Remove \`${risk}\` from \`openshift-masters:acknowledge\`. ${name} is not being retired now. If the acknowledgement stays, a later retirement of ${name} would use it without asking you.`;
-  }),
-});
 
 function compareIdentity(compared: ComparedIdentity, change: Change, { acknowledgedRisks }: LastUpState) {
   const { name, what: idKind, seen } = compared;

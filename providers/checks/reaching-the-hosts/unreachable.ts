@@ -41,6 +41,7 @@ import {
   retireMasterAdvice,
 } from "../broken-hosts.ts";
 import { refusalOf } from "../finding-refusals.ts";
+import { isNewMaster } from "../host-identities.ts";
 
 export const checkStayingHosts: PreflightCheck = (world, change, before, _plans, findings) => {
   const faultsAt = (name: string, ...components: HealthComponent[]): Finding[] =>
@@ -69,7 +70,8 @@ function refuseFault(fault: Finding, world: World, change: Change, before?: Host
   if (code === "host-unreachable") {
     const ways =
       fault.part === "lost-host" ? [] : [retirement, isMaster ? noAdvice : memberDownAdvice(host, world, change)];
-    return refusalOf(fault, { code, rule: `Every remaining ${kind} must be reachable over SSH.`, ways });
+    const which = isNewMaster(host, change, before) ? "A new" : "Every remaining";
+    return refusalOf(fault, { code, rule: `${which} ${kind} must be reachable over SSH.`, ways });
   }
   if (code !== "member-unhealthy" || !staysAs(host, change, "etcd")) return [];
   const rule = `By default, every remaining ${kind} must run a healthy etcd member.`;

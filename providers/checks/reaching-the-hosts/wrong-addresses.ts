@@ -135,7 +135,7 @@ export function refuseUnknownAddresses({ cluster }: World, change: Change): Refu
           `Otherwise, correct the address to ${nodeAddress}. Do that too if you have given ${name} a new address.`,
         ],
       },
-      { about: name },
+      { about: name, remedies: [{ do: "declare", host: name, list: "masters", address: nodeAddress }] },
     );
   });
 }

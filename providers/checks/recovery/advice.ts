@@ -18,17 +18,22 @@ import { renewalAdvice } from "../../cluster/master/certificates.ts";
 import { hasEtcdManifest, hasEtcdService, listensForEtcd, runsEtcd } from "../../cluster/master/facts.ts";
 import { apiPod, etcdPod } from "../../cluster/paths.ts";
 import { forgottenBalancerRisk } from "../../engine/ledger/shared-balancers.ts";
+import { withLeaving } from "../../engine/model/change-edits.ts";
 import { stayingAs, staysAs } from "../../engine/model/change-hosts.ts";
 import { usesFlannel } from "../../engine/model/planner.ts";
 import { outsidersOf, unfinishedRecovery } from "../../engine/model/recovered-cluster.ts";
 import { formatUtcMinute } from "../../engine/pages/layout.ts";
+import { formatHosts } from "../../engine/pages/outline.ts";
 import { canonicalAddress } from "../../formats/addresses.ts";
 import { ifReachable } from "../../formats/facts.ts";
 import type { RecoveryRecord } from "../../formats/recovery-record.ts";
-import { joinSentences } from "../../formats/text/explained-error.ts";
+import { asMasters } from "../../formats/roles.ts";
+import { joinSentences, verbatim } from "../../formats/text/explained-error.ts";
 import { cliCommand, manualPathInProject, pulumiCli } from "../../formats/text/own-command.ts";
 import { truncatedList } from "../../formats/text/quote.ts";
+import { acknowledgeLine } from "../../formats/text/refusal.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
+import { findStaleRisks } from "../stale-risks.ts";
 
 /** Lists repairs that could bring the quorum back with all data. There are none unless most members have their data. */
 export function smallerRepairs(survey: RecoverySurvey): string[] {
@@ -154,21 +159,19 @@ export function describeNodeChanges({ world, change }: RecoverySurvey, nodes: re
   ].filter((text) => text !== false);
 }
 
+/** What the recovery cannot do on the hosts. If any host is lost, the first step is to keep its machine off. */
 export function manualRecoverySteps(input: RecoveryInput): string[] {
   const lost = Object.keys(input.lost);
   const returned = hostsWithPod(input.record, apiPod.manifest).filter((name) => name in outsidersOf(input.world));
-  const outOfEtcd = [...lost, ...input.leftOut];
   const nodes = Object.keys(unreachableNodes(input.world)).filter((name) => !lost.includes(name));
   return [
     lost.length > 0 &&
-      `Keep the old ${lost.length === 1 ? "machine" : "machines"} of ${lost.join(", ")} off until wiped, because certificates cannot be revoked. Update DNS, and any load balancer that is not declared.`,
+      `Keep ${formatHosts(lost, input.change)} off until wiped, because certificates cannot be revoked. Update DNS, and any load balancer that is not declared.`,
     ...planCutOff(input).manual,
     returned.length > 0 &&
       `An earlier recovery may have removed ${returned.join(", ")} from the pools. Put those server lines back, from the \`.before-*\` copy of haproxy's configuration.`,
     nodes.length > 0 &&
       `Restart the node service and any flanneld on the unreachable nodes: ${truncatedList(nodes, 10)}.`,
-    "Afterwards, restart the pods that watch the API (SDN, routers, operators), and the node service on undeclared nodes.",
-    `If the service catalog is installed, ${outOfEtcd.length > 0 ? `remove ${outOfEtcd.join(", ")} from \`--etcd-servers\` in its DaemonSet apiserver, and ` : ""}restart the pods in kube-service-catalog.`,
   ].filter((text) => text !== false);
 }
 
@@ -177,49 +180,59 @@ const sizeRisks = (record: RecoveryRecord): string[] => [
   ...(record.members.length % 2 === 0 ? ["even-members"] : []),
 ];
 
-/** Returns the order in which `up` brings the cluster back to its full size. */
-export function stepsAfterRecovery({ change }: RecoverySurvey, { lost, leftOut, record }: RecoveryScope): string[] {
+/** Returns the acknowledged risks that neither the rebuilt masters nor the retirement of the lost hosts need. */
+export function staleRisksOf({ world }: RecoverySurvey, { change, lost, record }: RecoveryScope): string[] {
+  const stale = findStaleRisks({ world, change: withLeaving(change, asMasters(lost)) });
+  return stale.filter((risk) => !record.rebuilt.some((name) => risk.startsWith(`machine-changed:${name}:`)));
+}
+
+/** Returns the actions that bring the cluster back to its full size, in order. Each has its text, then lines to paste. */
+export function stepsAfterRecovery(survey: RecoverySurvey, scope: RecoveryScope): string[][] {
+  const [{ change, world }, { lost, leftOut, record }] = [survey, scope];
   const up = `\`${pulumiCli("up")}\``;
   const isMaster = (name: string): boolean => name in change.settings.masters;
   const withoutMember = leftOut.filter((name) => staysAs(name, change, "etcd"));
-  const [retired, paused] = [
-    [...Object.keys(lost), ...withoutMember.filter((name) => !isMaster(name))],
-    withoutMember.filter(isMaster),
-  ];
+  const retired = [...Object.keys(lost), ...withoutMember.filter((name) => !isMaster(name))];
+  const paused = withoutMember.filter(isMaster);
   const balancers = Object.keys(lost).filter((name) => name in change.settings.loadBalancers);
   const risks = [
     ...Object.keys(lost).map((name) => `host-gone:${name}`),
     ...balancers.map(forgottenBalancerRisk),
     ...(retired.some(isMaster) ? sizeRisks(record) : []),
   ];
-  const sentence = (names: readonly string[], text: (list: string) => string): string[] =>
-    names.length === 0 ? [] : [text(names.join(", "))];
+  const ifAny = (names: readonly string[], text: (list: string) => string, ...lines: string[]): string[] =>
+    names.length === 0 ? [] : [text(formatHosts(names, change)), ...lines];
+  const edit = verbatim("oc edit daemonset apiserver -n kube-service-catalog");
+  const outOfEtcd = ifAny([...Object.keys(lost), ...leftOut], (list) => `remove ${list} from --etcd-servers`, edit);
+  const restart =
+    hostsWithPod(record, apiPod.manifest).length === 1
+      ? "It restarts the only API server, so the API is briefly down again. To postpone that, set `restart: later`."
+      : "It restarts the API servers, one at a time.";
+  const line = acknowledgeLine(change.settings.acknowledge, staleRisksOf(survey, scope), risks);
   return [
     [
-      ...sentence(retired, (list) => `Delete the entries of ${list} from the stack configuration.`),
-      ...sentence(paused, (list) => `Set \`etcd: false\` for ${list}.`),
-      ...sentence(risks, (list) => `Add ${list} to \`openshift-masters:acknowledge\`.`),
-      `Run ${up}, which also records the recovery ${record.id} in the stack.`,
-      ...sentence(retired.filter(isMaster), () =>
-        hostsWithPod(record, apiPod.manifest).length === 1
-          ? "That run restarts the only API server, so the API is briefly down again. To postpone the restart, set `restart: later`."
-          : "That run restarts the API servers, one at a time.",
-      ),
-      ...sentence(risks, () => `Then remove those risks, and run \`${cliCommand("report")}\`.`),
-      ...sentence(
-        record.rebuilt,
-        () => `Finally, remove the machine-changed risks, and run \`${cliCommand("backup")}\`.`,
-      ),
-    ].join(" "),
-    ...sentence(paused, (list) => `Repair ${list}. Remove \`etcd: false\` from one entry at a time, and run ${up}.`),
-    ...sentence(
+      "Restart the node service on undeclared nodes. Restart your operators, and the other pods that watch the API:",
+      ...(usesFlannel(world) ? [] : [verbatim("oc delete pod -n openshift-sdn -l app=sdn")]),
+      verbatim("oc rollout latest dc/router -n default"),
+    ],
+    [
+      `With a service catalog, ${outOfEtcd[0] ?? "restart its pods"}:`,
+      ...outOfEtcd.slice(1),
+      verbatim("oc delete pod --all -n kube-service-catalog"),
+    ],
+    ifAny(retired, (list) => `Delete the entries of ${list}, and set \`acknowledge\`:`, line),
+    ifAny(paused, (list) => `Set \`etcd: false\` for ${list}.`),
+    [`Run ${up}. ${retired.some(isMaster) ? restart : "It records the recovery in the stack."}`],
+    ifAny(risks, () => `Remove those risks, and run \`${cliCommand("report")}\`.`),
+    ifAny(record.rebuilt, () => `Remove the machine-changed risks, and run \`${cliCommand("backup")}\`.`),
+    ifAny(paused, (list) => `Repair ${list}. Remove \`etcd: false\` from one entry at a time, and run ${up}.`),
+    ifAny(
       retired.filter(isMaster),
-      (list) =>
-        `When you have machines for ${list}, reinstall them. Put one entry back at a time, and run ${up}. See ${manualPathInProject("docs/how-to/replace-a-master.md")}.`,
+      (list) => `Replace ${list}, one at a time. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,
     ),
-    ...sentence(
+    ifAny(
       retired.filter((name) => name in change.settings.etcd.hosts),
       (list) => `Replace ${list} with openshift-ansible's etcd scale-up, and declare the new hosts.`,
     ),
-  ];
+  ].filter(({ length }) => length > 0);
 }

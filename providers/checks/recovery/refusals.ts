@@ -32,11 +32,12 @@ import { hasAnswered, ifKnown, isReachable, type Unknown } from "../../formats/f
 import type { NeededKey } from "../../formats/snapshot-sets.ts";
 import { cliCommand, manualPathInProject } from "../../formats/text/own-command.ts";
 import { escapeControls, truncatedList } from "../../formats/text/quote.ts";
-import { Refusal, orRefusal, withRefusalContext } from "../../formats/text/refusal.ts";
+import { Refusal, orRefusal, withRefusalContext, withStaleRisks } from "../../formats/text/refusal.ts";
 import { describeSpace } from "../backups.ts";
 import { refusalOf } from "../finding-refusals.ts";
 import { expiredEtcdCertificates } from "../etcd/members.ts";
 import { fileEntries } from "../master-comparison/compare.ts";
+import { staleRisksOf } from "./advice.ts";
 import { refuseRevivedHosts } from "./later-runs.ts";
 import { refuseEmptyMasters } from "./machines.ts";
 
@@ -55,7 +56,9 @@ export function refuseRecovery(survey: RecoverySurvey, scope: RecoveryScope): Re
   // A new recovery is how the user chooses between two clusters. It stops both.
   const chosen = scope.isContinued ? [] : contestedHosts(survey.world);
   const revived = refuseRevivedHosts(survey.world).filter(({ about }) => !chosen.includes(about));
-  return [revived, ...groups.map((check) => [...check(survey, scope)])].find(({ length }) => length > 0) ?? [];
+  const found = [revived, ...groups.map((check) => [...check(survey, scope)])].find(({ length }) => length > 0);
+  const stale = staleRisksOf(survey, scope).filter((risk) => !risk.startsWith("key-lost:"));
+  return withStaleRisks(found ?? [], stale);
 }
 
 function* refuseUnknownNames({ world }: RecoverySurvey, { record: { request }, lost, leftOut }: RecoveryScope) {

@@ -95,15 +95,16 @@ export function renderRefusals(reasons: readonly Refusal[], options: RefusalPage
     ],
     ...errors,
     hiddenCount > 0 ? [`Not shown: ${pluralize(hiddenCount, "more error")}.`] : [],
-    renderParagraphs(acceptanceLines(missingRisks(shownReasons), options), columns),
+    renderParagraphs(acceptanceLines(shownReasons, options), columns),
   ]);
 }
 
 /** Explains how to accept the risks, with one `acknowledge` line to paste for all of them. */
 function acceptanceLines(
-  risksToAccept: readonly string[],
+  reasons: readonly Refusal[],
   { acceptedRisks = [], stack = "<stack>" }: RefusalPageOptions,
 ): string[] {
+  const [risksToAccept, staleRisks] = [missingRisks(reasons), reasons.flatMap((reason) => reason.staleRisks)];
   if (risksToAccept.length === 0) return [];
   return [
     ...(risksToAccept.some((risk) => risk.startsWith("host-gone:"))
@@ -112,7 +113,7 @@ function acceptanceLines(
         ]
       : []),
     `To accept ${risksToAccept.length === 1 ? "this risk" : "these risks"}, put this line under \`config:\` in Pulumi.${stack}.yaml, replacing any existing \`acknowledge\` line:`,
-    acknowledgeLine(acceptedRisks, risksToAccept),
+    acknowledgeLine(acceptedRisks, staleRisks, risksToAccept),
     manualLink("docs/reference/risks.md"),
   ];
 }

@@ -45,6 +45,8 @@ export class Refusal extends ExplainedError {
   readonly host: string;
   readonly risks: readonly string[];
   readonly remedies: readonly Remedy[];
+  /** The acknowledged risks that the change does not need. The line to paste leaves them out. */
+  readonly staleRisks: readonly string[] = [];
 
   constructor(code: RefusalCode, explanation: Explanation, options: RefusalOptions = {}) {
     const { about = "", host = about, risks = [], remedies = [], cause } = options;
@@ -115,6 +117,12 @@ export const missingRisks = (refusals: readonly Refusal[]): string[] => [
   ...new Set(refusals.flatMap(({ risks }) => risks)),
 ];
 
-/** Formats the line to paste under `config:` in `Pulumi.<stack>.yaml`, including the risks already acknowledged. */
-export const acknowledgeLine = (acceptedRisks: readonly string[], newRisks: readonly string[]): string =>
-  verbatim(`openshift-masters:acknowledge: [${[...new Set([...acceptedRisks, ...newRisks])].join(", ")}]`);
+export const withStaleRisks = (refusals: readonly Refusal[], staleRisks: readonly string[]): Refusal[] =>
+  refusals.map((refusal) => Object.assign(refusal, { staleRisks }));
+
+/** Formats the line to paste under `config:` in `Pulumi.<stack>.yaml`. A host's new id replaces its earlier one. */
+export function acknowledgeLine(old: readonly string[], stale: readonly string[], added: readonly string[]): string {
+  const subjectOf = (risk: string): string => risk.replace(/^(\w+-changed:[^:]+):.*/, "$1");
+  const kept = old.filter((risk) => !stale.includes(risk) && !added.map(subjectOf).includes(subjectOf(risk)));
+  return verbatim(`openshift-masters:acknowledge: [${[...new Set([...kept, ...added])].join(", ")}]`);
+}

@@ -13,6 +13,7 @@ import { findEarlyReversal } from "../../checks/list-of-masters/early-reversals.
 import { refuseFreshMachines } from "../../checks/list-of-masters/new-machines.ts";
 import { refuseWrongReturnHost } from "../../checks/list-of-masters/returning-masters.ts";
 import { refuseAfterRecovery } from "../../checks/recovery/later-runs.ts";
+import { findStaleRisks } from "../../checks/stale-risks.ts";
 import { closeFinishedOperations } from "../../engine/ledger/finished-operations.ts";
 import { declaredHostsIn, fieldByHost, withField } from "../../engine/ledger/ledger.ts";
 import type { ResourceDefinition, RunDecider } from "../../engine/lifecycle/resource-definition.ts";
@@ -23,7 +24,7 @@ import { filterKeys } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { mastersWithoutEtcd } from "../../formats/settings.ts";
-import { undefinedIfRefused } from "../../formats/text/refusal.ts";
+import { undefinedIfRefused, withStaleRisks } from "../../formats/text/refusal.ts";
 import { collectDecisionFacts } from "./collect.ts";
 import { decide } from "./decide.ts";
 import { runPreflightChecks } from "./run-checks.ts";
@@ -91,9 +92,10 @@ export const preflight = {
       refuseUnsafeMove(world, change),
       [...refuseWrongReturnHost(world, change), ...refuseFreshMachines(world, change, before)],
     ].find(({ length }) => length > 0);
-    if (earlyRefusals) return { refusals: earlyRefusals, transient: [], notes: [] };
-    const resumedHosts = resumedRetirements(closeFinishedOperations(oldLedger, world, change));
     const identities = fieldByHost(ledger, "identity");
+    const stale = findStaleRisks({ world, change }, identities);
+    if (earlyRefusals) return { refusals: withStaleRisks(earlyRefusals, stale), transient: [], notes: [] };
+    const resumedHosts = resumedRetirements(closeFinishedOperations(oldLedger, world, change));
     const later = afterAddition({ world, change }, plans);
     const general = runPreflightChecks(
       later.world,
@@ -104,9 +106,10 @@ export const preflight = {
       acknowledged,
       resumedHosts,
     );
-    const result = withAdditionChecks(general, { world, change }, before, plans);
-    const isRefused = result.refusals.length + result.transient.length > 0;
-    return isRefused ? { ...result, refusals: [...migrationRefusals, ...result.refusals] } : result;
+    const result = withAdditionChecks(general, { world, change }, plans);
+    if (result.refusals.length + result.transient.length === 0) return result;
+    const refusals = withStaleRisks([...migrationRefusals, ...result.refusals], stale);
+    return { ...result, refusals, transient: withStaleRisks(result.transient, stale) };
   },
   recordObserved: (world, change, { ledger, oldLedger, acknowledged: acknowledgedRisks }) => {
     const masters = declaredHostsIn(oldLedger, "master");

@@ -35,7 +35,7 @@ import {
   checkUnmarkedComments,
   checkUnreachableNodes,
 } from "../../checks/other-files.ts";
-import { checkChangedHosts, checkEarlyAcknowledgements } from "../../checks/reaching-the-hosts/changed-hosts.ts";
+import { checkChangedHosts } from "../../checks/reaching-the-hosts/changed-hosts.ts";
 import { checkClocks } from "../../checks/reaching-the-hosts/clocks.ts";
 import {
   checkLeavingHosts,
@@ -52,6 +52,7 @@ import {
 import { refuseAfterRecovery } from "../../checks/recovery/later-runs.ts";
 import { checkSharedBalancers } from "../../checks/shared-balancers.ts";
 import { checkSickHosts } from "../../checks/sick-hosts.ts";
+import { checkStaleRisks } from "../../checks/stale-risks.ts";
 import { checkUndeclaredBalancers } from "../../checks/undeclared-balancers.ts";
 import { hasEtcdManifest } from "../../cluster/master/facts.ts";
 import { etcdPod } from "../../cluster/paths.ts";
@@ -112,7 +113,6 @@ const checks: readonly (readonly [PreflightCheck, RetiredRoles])[] = [
   [checkReusedAddresses, everyRole],
   [checkGoneHosts, controlPlaneRoles],
   [checkWaitingRestarts, controlPlaneRoles],
-  [checkEarlyAcknowledgements, controlPlaneRoles],
 ];
 
 /**
@@ -146,7 +146,8 @@ export function runPreflightChecks(
     ...refuseNoRemainingEtcd(world, change),
     ...refuseOcOnLeavingMaster(world, change, plans),
   ];
-  if (wrongHostRefusals.length > 0) return { refusals: wrongHostRefusals, transient: [], notes: [] };
+  if (wrongHostRefusals.length > 0)
+    return { ...refusalsOfCauses({ refusals: wrongHostRefusals, transient: [] }, []), notes: [] };
   const splitRefusals = refuseSeparateClusters(world, change);
   if (splitRefusals.length > 0) return { refusals: splitRefusals, transient: [], notes: [] };
   const lastUp = { identities, before, acknowledgedRisks: acceptedRisks };
@@ -160,6 +161,7 @@ export function runPreflightChecks(
     runCheck("checkDependents", () => checkDependents(world, forRoles(everyRole, change), resumedHosts)),
     runCheck("checkAbandonedWrites", () => checkAbandonedWrites(world, change, resumedHosts)),
     runCheck("sameHosts", () => checkChangedHosts(world, forRoles(controlPlaneRoles, change), lastUp)),
+    runCheck("checkStaleRisks", () => checkStaleRisks({ world, change }, identities)),
     runCheck("checkUndeclaredBalancers", () =>
       checkUndeclaredBalancers(world, forRoles(controlPlaneRoles, change), identities, resumedHosts),
     ),

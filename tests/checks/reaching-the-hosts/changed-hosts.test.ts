@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type LastUpState, currentIdentities, identitiesToKeep } from "../../../providers/checks/host-identities.ts";
 import { checkChangedHosts } from "../../../providers/checks/reaching-the-hosts/changed-hosts.ts";
+import { checkStaleRisks } from "../../../providers/checks/stale-risks.ts";
 import { noDecision } from "../../../providers/engine/ledger/decision.ts";
 import { fieldByHost } from "../../../providers/engine/ledger/ledger.ts";
 import { isLeaving } from "../../../providers/engine/model/change-hosts.ts";
@@ -183,10 +184,10 @@ describe("a different host at a known address", () => {
   });
   it("an acknowledgement that is no longer needed is reported", () => {
     const risk = withRisks(noChange, `machine-changed:${master(1)}`);
-    assert.deepEqual(checkChangedHosts(world, risk, lastUpWith(known)).notes, [
-      "Remove `machine-changed:master-1.example.com` from `openshift-masters:acknowledge`. It is no longer needed.",
+    assert.deepEqual(checkStaleRisks({ world, change: risk }, known).notes, [
+      "Remove `machine-changed:master-1.example.com` from `openshift-masters:acknowledge`. It is not needed now, and a later run could use it without asking you.",
     ]);
-    assert.deepEqual(checkChangedHosts(reinstalled(1), risk, lastUpWith(known)).notes, []);
+    assert.deepEqual(checkStaleRisks({ world: reinstalled(1), change: risk }, known).notes, []);
   });
 });
 
@@ -233,9 +234,9 @@ it("a removal risk that is acknowledged for a remaining master is reported, beca
   const risks = [`host-gone:${master(1)}`, `host-gone:${m3}`, "even-members"];
   const { notes } = judge(world, changeWithout(4, [3], risks), mastersOf(4), known);
   assert.deepEqual(
-    notes.filter((note) => note.includes("is not being retired now")),
+    notes.filter((note) => note.includes("is not needed now")),
     [
-      `Remove \`host-gone:${master(1)}\` from \`openshift-masters:acknowledge\`. ${master(1)} is not being retired now. If the acknowledgement stays, a later retirement of ${master(1)} would use it without asking you.`,
+      `Remove \`host-gone:${master(1)}\` from \`openshift-masters:acknowledge\`. It is not needed now, and a later run could use it without asking you.`,
     ],
   );
 });

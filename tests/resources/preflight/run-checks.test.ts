@@ -604,11 +604,10 @@ describe("changes to the list of masters", () => {
     const { world, change } = removalPlanOf(4, []);
     assertRefusals(refusals(world, change, { ...four, [master(1)]: "192.168.55.99" }), []);
   });
-  it("for an address that the cluster does not know, only the list of masters is checked", () => {
+  it("an address that the cluster does not know gives one error, although it was changed too", () => {
     const { world, change } = removalPlanOf(4, []);
     const moved = withStaying(change, { ...stayingHosts(change), ...asMasters({ [master(1)]: "192.168.55.99" }) });
     assertRefusals(refusals(world, moved, { ...mastersOf(3), "gone.example.com": "192.168.55.98" }), [
-      /^The address of master-1\.example\.com was changed .* It was 192\.168\.55\.12 at the last run, and is now 192\.168\.55\.99\./,
       /If 192\.168\.55\.99 is only used for SSH, .*:\n {2}master-1\.example\.com: \{ address: 192\.168\.55\.12, sshAddress: 192\.168\.55\.99 \}\n/,
     ]);
   });

@@ -14,7 +14,19 @@ export type ClusterPart =
   | HealthComponent
   | ("cluster" | "alarm" | "balancer" | "last-balancer" | "lost-host")
   | ("machine" | "disk" | "kubelet" | "network" | "volume" | "api-files" | "etcd-files" | "etcd" | "membership")
-  | ("reading" | "query" | "removal" | "installation" | "trust" | "split");
+  | (
+      | "reading"
+      | "query"
+      | "removal"
+      | "installation"
+      | "trust"
+      | "split"
+      | "listing"
+      | "plan"
+      | "count"
+      | "address"
+      | "entry"
+    );
 
 /** A Refusal is a finding too. */
 export interface Finding {
@@ -45,7 +57,10 @@ const symptoms: Partial<Record<ClusterPart, Partial<Record<"onHost" | "everywher
   "last-balancer": { everywhere: ["pool", "node", "sdn"] },
   balancer: { everywhere: ["pool"] },
   "lost-host": { onHost: ["membership", "reading"], everywhere: ["removal"] },
-  host: { onHost: ["reading"], everywhere: ["removal"] },
+  // A host that cannot be read may be a new machine, which the cluster does not list yet.
+  host: { onHost: ["reading", "membership", "listing"], everywhere: ["removal", "plan"] },
+  listing: { everywhere: ["count"] },
+  address: { onHost: ["entry"], everywhere: ["plan"] },
   // An empty machine has none of the cluster's files, so it trusts no CA.
   machine: { onHost: [...needingKubelet, "installation"], everywhere: ["trust"] },
   disk: { onHost: needingKubelet },
@@ -80,6 +95,11 @@ const codesByPart: Partial<Record<ClusterPart, readonly RefusalCode[]>> = {
   removal: ["survivor-unhealthy", "survivor-unstarted", "quorum-lost-by-removal", "removal-order"],
   installation: ["master-config-missing", "etcd-conf-missing"],
   trust: ["ca-untrusted"],
+  listing: ["node-missing", "endpoint-missing", "server-line-missing", "master-not-listed"],
+  plan: ["facts-unavailable", "comparison-failed"],
+  count: ["below-three-masters", "even-members", "one-master"],
+  address: ["address-unknown", "address-of-other-host"],
+  entry: ["address-changed", "addresses-mixed-up"],
 };
 
 const partByCode = new Map<string, ClusterPart>(

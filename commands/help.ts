@@ -8,6 +8,8 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type CommandName, type HelpTable, helpByName, isOwnCommand } from "./help-texts.ts";
 
+const noStack = "The stack or project does not exist, or no stack was chosen.";
+
 const helpColumns = 80;
 
 export const allOptionsFlag = "--all-options";
@@ -73,7 +75,7 @@ export function helpOf(name: CommandName): string {
     usageOf(name),
     renderTable("Options", isOwnCommand(name) ? options : { ...options, ...pulumiOptionsHelp }),
     outputs && renderTable("Outputs", outputs),
-    exitStatus && renderTable("Exit status", exitStatus),
+    exitStatus && renderTable("Exit status", { ...exitStatus, 2: noStack }),
     renderExample(exampleOf(name)),
     manualLink(manual),
   ];
@@ -97,7 +99,7 @@ To enable completion in bash or zsh, run:
 Exit status:
   0  The command succeeded.
   1  The command was refused or failed.
-  2  The stack or project does not exist, or no stack was chosen.
+  2  ${noStack}
   Commands that are passed to Pulumi return Pulumi's exit status.
 
 ${renderExample(cliCommand("pulumi", "preview"))}

@@ -47,6 +47,7 @@ test("[slow] a stack that does not exist has its own exit status, and is no find
 
 test("`backup check` names its stack, and reports no missing set if it could not look", () => {
   const check = (folder: string, ...words: string[]) => runCli(["backup", "check", "-C", folder, ...words]);
+  assert.match(check(two, "--help").stdout, /^ +2 +The stack or project does not exist/m);
   const empty = check(two, "--stack", "prod");
   assert.equal(empty.status, 1);
   assert.match(empty.stdout, /^FAILED: Stack prod: .* No usable set was found/);

@@ -9,7 +9,6 @@ import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { type CommandName, type HelpTable, helpByName, isOwnCommand } from "./help-texts.ts";
 
 const noStack = "The stack or project does not exist, or no stack was chosen.";
-
 const helpColumns = 80;
 
 export const allOptionsFlag = "--all-options";

@@ -45,7 +45,7 @@ test("[slow] a refusal links to the command's page for a usage error, and otherw
     [["lock", "open"], `  See ${join(codeFolder, "docs/how-to/work-in-a-team.md#the-lock")}`],
     [["up", "--approved"], `  See ${join(codeFolder, "docs/how-to/retire-a-master.md")}`],
     [
-      ["lock", "show", "--config-file", join(codeFolder, "no-such.yaml")],
+      ["lock", "show", "--config-file", join(codeFolder, "package.json")],
       `  See ${join(codeFolder, "docs/reference/configuration.md")}`,
     ],
   ] as const) {

@@ -14,19 +14,8 @@ export type ClusterPart =
   | HealthComponent
   | ("cluster" | "alarm" | "balancer" | "last-balancer" | "lost-host")
   | ("machine" | "disk" | "kubelet" | "network" | "volume" | "api-files" | "etcd-files" | "etcd" | "membership")
-  | (
-      | "reading"
-      | "query"
-      | "removal"
-      | "installation"
-      | "trust"
-      | "split"
-      | "listing"
-      | "plan"
-      | "count"
-      | "address"
-      | "entry"
-    );
+  | ("reading" | "query" | "removal" | "installation" | "trust" | "split")
+  | ("listing" | "plan" | "count" | "address" | "entry");
 
 /** A Refusal is a finding too. */
 export interface Finding {

@@ -54,7 +54,7 @@ const previewPlan = (stack: readonly string[]): Promise<PlanDocument> =>
         stream.setEncoding("utf8").on("data", (part: string) => (text += part));
       const [code] = (await once(child, "close")) as [number | null];
       if (code === 0) return;
-      throw new Refusal("change-refused", {
+      throw new Refusal(/^error: no stack (?:named|selected)/m.test(text) ? "stack-unknown" : "change-refused", {
         summary: "The preview failed, so no plan was written.",
         fix: "Fix the errors above, then run this command again.",
       });

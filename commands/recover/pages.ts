@@ -102,6 +102,7 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
       ...(backup ? describeNodeChanges(survey, backup.nodes) : []),
     ]),
     ...labelledItems("warning", lost === "" ? [] : [`Keep ${lost} off until wiped.`]),
+    ...labelledItems("manual steps", manualRecoverySteps(input).slice(lost === "" ? 0 : 1)),
   ]);
 }
 

@@ -163,6 +163,7 @@ describe("the tutorial", () => {
       project,
       `${save} 2>/dev/null && npx openshift-masters plan --from plan.json 2>/dev/null`,
     );
+    assert.equal((await run(project, "npx openshift-masters plan --stack nope")).code, 2);
     assert.match(output, /^# Retire master-3.*\n\nstack simulated · /);
     assertLines(output.replace(/(?<=^<details>.*\n)[^]*^<\/details>\n/m, ""), 35);
   });

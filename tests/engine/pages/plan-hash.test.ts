@@ -49,8 +49,9 @@ test("other backup settings need a new approval", () => {
 });
 
 test("a plan has the same id in another checkout of the project", (t) => {
+  const cwd = t.mock.method(process, "cwd");
   const hashIn = (folder: string, path: string): string => {
-    t.mock.method(process, "cwd", () => folder);
+    cwd.mock.mockImplementation(() => folder);
     return hashWith((step) => ({ ...step, commands: [`edit ${path}`] }));
   };
   assert.equal(hashIn("/builds/1", "/builds/1/hosts"), hashIn("/home/alice", "/home/alice/hosts"));

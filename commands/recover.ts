@@ -77,7 +77,8 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
   const done = await inSession(settings, "recover", (session) => recover(session, request, options, showRows)).catch(
     (error: unknown) => {
       display?.finish(false);
-      return showRefusals(error, stack.acknowledge);
+      showRefusals(error, stack.acknowledge);
+      return undefined;
     },
   );
   if (done === undefined) return 1;
@@ -102,7 +103,7 @@ export async function recoverCommand(args: readonly string[]): Promise<number> {
   });
 }
 
-function showRefusals(error: unknown, acceptedRisks: readonly string[]): undefined {
+function showRefusals(error: unknown, acceptedRisks: readonly string[]): void {
   if (!(error instanceof RefusedCheck)) throw error;
   console.error(escapeControls(renderRefusals(error.errors, { columns: terminalColumns(), acceptedRisks }), true));
 }

@@ -3,6 +3,7 @@ import { etcdPod } from "../../cluster/paths.ts";
 import { sortedKeysJson } from "../../formats/collections.ts";
 import { addressesOf } from "../../formats/roles.ts";
 import { declaredHosts } from "../../formats/settings.ts";
+import { invocation } from "../../formats/text/invocation.ts";
 import { sha256Hex } from "../../formats/text/sha256.ts";
 import { adoptedMasters, leavingHosts, leavingNodes, rejoiningMasters, returningHosts } from "../model/change-hosts.ts";
 import type { Step } from "../model/step.ts";
@@ -32,7 +33,8 @@ export function planHash(
 }
 
 /** A path in the project counts from its folder, because a plan is made in one checkout and applied in another. */
-const hashOf = (value: unknown): string => sha256Hex(sortedKeysJson(value).replaceAll(`${process.cwd()}/`, "./"));
+const hashOf = (value: unknown): string =>
+  sha256Hex(sortedKeysJson(value).replaceAll(`${invocation.project ?? "."}/`, "./"));
 
 export function planId(plan: Plan): string {
   const { parts, accepted } = outlineOf(plan);

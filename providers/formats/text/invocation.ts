@@ -7,7 +7,8 @@ export interface Invocation extends Readonly<Partial<Record<"stack" | "config-fi
   /** Whether npm finds this program from the user's folder. If not, npx would look its name up in a registry. */
   readonly isInstalled: boolean;
   readonly isSimulated: boolean;
-  /** The name of the stack, however it was chosen. */
+  /** The project's folder and the stack's name, however they were chosen. */
+  readonly project?: string;
   readonly stackName?: string | undefined;
 }
 

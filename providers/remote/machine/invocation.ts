@@ -38,6 +38,7 @@ export function invocationOf(
       ? nearest("package.json") === programRoot
       : !!nearest("node_modules/.bin/openshift-masters"),
     isSimulated: isSimulatedProject(project),
+    project,
     stackName: run.stack ?? chosenStack,
     stack: run.stack ?? (isOnlyStack ? undefined : chosenStack),
     "config-file": configFile && shorten(configFile, needsCwd ? project : start),

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { Step } from "../../../providers/engine/model/step.ts";
 import { outlineOf } from "../../../providers/engine/pages/outline.ts";
 import { planHash } from "../../../providers/engine/pages/plan-hash.ts";
+import { invocation, setInvocation } from "../../../providers/formats/text/invocation.ts";
 import { mastersOf, removalPlanOf } from "../../support/world.ts";
 import { planOf } from "./plan.ts";
 
@@ -49,9 +50,10 @@ test("other backup settings need a new approval", () => {
 });
 
 test("a plan has the same id in another checkout of the project", (t) => {
-  const cwd = t.mock.method(process, "cwd");
+  const before = invocation;
+  t.after(() => setInvocation(before));
   const hashIn = (folder: string, path: string): string => {
-    cwd.mock.mockImplementation(() => folder);
+    setInvocation({ ...before, project: folder });
     return hashWith((step) => ({ ...step, commands: [`edit ${path}`] }));
   };
   assert.equal(hashIn("/builds/1", "/builds/1/hosts"), hashIn("/home/alice", "/home/alice/hosts"));

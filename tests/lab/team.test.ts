@@ -92,7 +92,6 @@ test("a merge applies only the reviewed plan, a retry finishes it, and a colleag
   // Other stories restart the API servers.
   appendFileSync(config, "  openshift-masters:restart: later\n");
   await runWithEnvironment(installationFolder, env, "git", "init", "-q", "--bare", "-b", "main", origin);
-  await runWithEnvironment(origin, env, "git", "config", "receive.advertisePushOptions", "true");
   for (const words of [
     ["init", "-q", "-b", "main"],
     ["add", "."],
@@ -168,6 +167,8 @@ test("a merge applies only the reviewed plan, a retry finishes it, and a colleag
 
   await runWithEnvironment(his, env, "git", "pull", "-q");
   assert.doesNotMatch(readFileSync(join(his, "hosts"), "utf8"), /master-3/);
+  // The pipeline's rule skips the inventory's commit by this title.
+  assert.match(await runWithEnvironment(his, env, "git", "log", "-1", "--format=%s"), /^openshift-masters:/);
   const ask = (...words: readonly string[]) =>
     runWithEnvironment(his, env, "npx", "openshift-masters", ...words, "--stack", "prod");
   assert.match(await ask("preview"), /^Nothing to do/m);

@@ -28,7 +28,7 @@ describe("the new holder of the CAs is backed up after the hand-over", () => {
   it("[slow] before the retirement continues, and without overwriting another backup of the same run", async () => {
     const stack = await adoptedStack();
     const run = await stack.deleteLine(m0).mustUp();
-    assert.match(oneLineOf(run.plan), /then back up master-1/);
+    assert.match(oneLineOf(run.plan), /; back up master-1 again/);
     assert.deepEqual(backedUpHolders(run), [m1]);
     assert.deepEqual(kindsInOrder(run.steps).slice(0, 4), ["backup", "snapshot", "hand-over", "backup"]);
     const [later, ofSet] = archivesOf(stack, m1);

@@ -58,12 +58,12 @@ export const hideProperties = (properties: Properties, hidden: readonly string[]
     ]),
   );
 
-export const stackOf = (news: Inputs): string | undefined => /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1];
+export const stackInUrn = (news: Inputs): string | undefined => /^urn:pulumi:([^:]+)::/.exec(String(news["urn"]))?.[1];
 
 export function engineProvider(kind: ResourceKind, session: () => Session): DynamicProvider {
   const lifecycle = lifecycleOf(kind);
   const callWith = (olds: Outputs, news: Inputs): ResourceCall => {
-    suggestEngineRun(stackOf(unhideProperties(news)));
+    suggestEngineRun(stackInUrn(unhideProperties(news)));
     return new ResourceCall(kind, session(), unhideProperties(olds), unhideProperties(news));
   };
   const outputKeys = [...(kind.outputs ?? []), "record", "left", "pending", "unreachable"];
@@ -163,7 +163,7 @@ export function refusalPage(
     columns: session.pages.log.columns,
     hasRunSteps: session.pages.hasSummary,
     acceptedRisks: session.settings.acknowledge,
-    stack: stackOf(news),
+    stack: stackInUrn(news),
   });
   // Pulumi puts a long prefix before the reason, so the page starts on a new line.
   return escapeControls(`\n${page}`, true);

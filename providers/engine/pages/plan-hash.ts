@@ -53,7 +53,7 @@ const varyingSteps: readonly Step["do"][] = [
 ];
 
 /** The leader's etcd is stopped by a step of its own, and an interrupted join begins again by stopping etcd. */
-function actionOf(step: Step): string {
+function fixedActionOf(step: Step): string {
   const action = "manifest" in step ? `${step.do} ${step.manifest}` : step.do;
   const etcdStops = ["stop-leader", "stop-etcd-service", `disable-manifest ${etcdPod.manifest}`, "join-member"];
   return etcdStops.includes(action) ? "stop etcd" : action;
@@ -68,7 +68,7 @@ export function fixedPartsOf({ parts, change }: Plan): Map<string, string> {
     [settings.acknowledge.toSorted(), "the acknowledged risks"],
     [backupSettings(change), "the backup settings"],
     ...steps.flatMap((step) => [
-      ...(varyingSteps.includes(step.do) ? [] : [[[step.host, actionOf(step)], stepLabel(step)] as const]),
+      ...(varyingSteps.includes(step.do) ? [] : [[[step.host, fixedActionOf(step)], stepLabel(step)] as const]),
       ...editsOfStep(step).map(
         ({ before: { path }, after }) =>
           [[step.host, path, sha256Hex(after)], `${step.host}: the new content of ${path}`] as const,

@@ -10,7 +10,7 @@ import {
   escapeForPulumi,
   refusalPage,
   unhideProperties,
-  stackOf,
+  stackInUrn,
 } from "../../engine/lifecycle/provider.ts";
 import { checkBackupFiles } from "../../engine/lifecycle/read.ts";
 import { ResourceCall } from "../../engine/lifecycle/resource-call.ts";
@@ -50,7 +50,7 @@ function standaloneProvider(kind: ResourceKind, shared: () => Session): DynamicP
   const withCall = <T>(olds: Outputs, news: Inputs, work: (call: ResourceCall) => Promise<T>): Promise<T> => {
     const { chain, settings, driver } = shared();
     const inputs = { ...unhideProperties(news), [kind.list]: addressesOf(settings.masters) };
-    suggestEngineRun(stackOf(inputs));
+    suggestEngineRun(stackInUrn(inputs));
     return withSession(
       new Session({ ...chain, kinds: () => [kind] }, settings, driver, { only: "backup" }),
       (session) => work(new ResourceCall(kind, session, olds, inputs)),

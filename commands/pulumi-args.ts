@@ -69,9 +69,8 @@ export function canDisplayProgress(
   );
   const names = [...parsed.options.map(({ name }) => name), ...fromEnvironment];
   // Our question follows a `preview`, which has neither of these options.
-  const canAsk = isTerminal && !["yes", "skip-preview"].some((name) => names.includes(name));
-  const isDisplayable = parsed.verb === "preview" || (parsed.verb === "up" && (parsed.isOn("yes") || canAsk));
-  return isDisplayable && names.every((name) => displayableOptions.test(name));
+  const cannotAsk = isTerminal && !parsed.isOn("yes") && ["yes", "skip-preview"].some((name) => names.includes(name));
+  return /^(?:preview|up)$/.test(parsed.verb) && !cannotAsk && names.every((name) => displayableOptions.test(name));
 }
 
 const pathOptionPattern =

@@ -36,7 +36,8 @@ export async function runWithDisplay(call: PulumiCall): Promise<number | undefin
     ...call,
     argsFor: (runEnv) => argsFor(runEnv).toSpliced(parsed.verbIndex, 1, ...words),
   });
-  const asks = parsed.verb === "up" && !parsed.isOn("yes");
+  // Without a terminal, pulumi itself decides whether the run is confirmed, for example by PULUMI_SKIP_CONFIRMATIONS.
+  const asks = call.isTerminal && parsed.verb === "up" && !parsed.isOn("yes");
   const first = await runDisplayed(asks ? withVerb("preview") : call);
   if (first.startError !== undefined) {
     if (!call.isTerminal) console.error(first.startError);

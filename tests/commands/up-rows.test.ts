@@ -123,10 +123,9 @@ test("fits any terminal, and keeps the running row on it", () => {
 test("pulumi's own output is kept for every option that the display does not know", () => {
   const isDisplayed = (words: string, environment = {}, isTerminal = true): boolean =>
     canDisplayProgress(words.split(" "), environment, isTerminal);
-  // Without a terminal, pulumi says that it needs --yes.
   assert.deepEqual(
     ["preview", "up", "up -y --non-interactive"].map((words) => isDisplayed(words, {}, false)),
-    [true, false, true],
+    [true, true, true],
   );
   assert.deepEqual(
     ["up", "-s prod up -m text", "up -yf", "preview"].filter((words) => !isDisplayed(words)),

@@ -55,7 +55,7 @@ const screens = new Map<string, string>();
 function assertLines(screen: string | undefined, limit: number): void {
   const lines = screen?.split("\n").filter((line) => !/^checking the cluster|^ +\d+ running .* for \d.*: /.test(line));
   assert.ok(lines !== undefined && lines.length - 1 <= limit, screen);
-  assert.doesNotMatch(screen ?? "", /[^ ] …$/m);
+  assert.doesNotMatch(screen ?? "", /^ .*…/m, "a row or a note is cut off");
 }
 
 async function follow(section: string): Promise<string> {

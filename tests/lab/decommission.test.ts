@@ -438,8 +438,10 @@ const approved = (name = approvedPlan.plan) => ({ [planFileVariable]: planFile, 
 
 test("an approved or saved plan is refused before anything is touched when a byte of one of its files has changed", async () => {
   assertSucceeded(await stack.own("plan", "--json", "--output", planFile, "--stack", stack.name));
+  // An approved update reads the file that its preview has written, which has more than the command's document.
+  const toFile = { [planFileVariable]: planFile };
+  assertSucceeded(await stack.with(toFile, () => stack.previewInBrief("--save-plan", savedPlan)));
   approvedPlan = planSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
-  assertSucceeded(await stack.previewInBrief("--save-plan", savedPlan));
   await runScriptOn("lb-1", "echo >>/etc/haproxy/haproxy.cfg");
   assert.match((await stack.upInBrief("--plan", savedPlan)).output, /The current plan is not the plan that was saved/);
   const refused = await stack.with(approved(), () => stack.upInBrief());

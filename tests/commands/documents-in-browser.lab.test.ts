@@ -49,6 +49,6 @@ test("doctor's page fits a phone without breaking a word of its table", onlyWith
   await inBrowser(diagnosisHtml(diagnosis), 375, async (page) => {
     assert.ok((await page.ask<number>("document.documentElement.scrollWidth")) <= 375);
     const heights = await page.ask<number[]>("[...document.querySelectorAll('td')].map((cell) => cell.offsetHeight)");
-    assert.deepEqual([heights.length, new Set(heights).size], [24, 1]);
+    assert.deepEqual([heights.length, new Set(heights).size], [28, 1]);
   });
 });

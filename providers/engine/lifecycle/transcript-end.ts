@@ -1,6 +1,5 @@
 /** Reads the end of the transcript, the log of earlier runs in the local backup folder. */
-import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { runStack } from "../../remote/record/origin.ts";
 import { type RecordedRun, parseRecord } from "../../remote/record/read.ts";
@@ -30,7 +29,13 @@ export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   return !lastRun.resources.some(({ resource, result }) => resource === lastResource && result === "done");
 }
 
-export const readTranscriptTail = (archive: string, path = transcriptPathIn(archive)): Promise<string> =>
-  stat(path)
-    .then(({ size }) => text(createReadStream(path, { start: Math.max(0, size - maxTranscriptBytes) })))
-    .catch(() => "");
+export async function readTranscriptTail(archive: string): Promise<string> {
+  const file = await open(transcriptPathIn(archive)).catch(() => undefined);
+  if (file === undefined) return "";
+  try {
+    const start = Math.max(0, (await file.stat()).size - maxTranscriptBytes);
+    return await text(file.createReadStream({ start, autoClose: false }));
+  } finally {
+    await file.close();
+  }
+}

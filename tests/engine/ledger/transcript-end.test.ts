@@ -1,6 +1,6 @@
 /** Tests how an interrupted `up` is detected in the transcript. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "node:test";
@@ -80,4 +80,11 @@ for (const [what, text, isInterrupted] of transcripts)
 
 it("a missing transcript is not an interruption", async () => {
   assert.equal(await wasLastRunInterrupted(join(root, "missing")), false);
+});
+
+it("a transcript that opens but cannot be read is an error, not a transcript without runs", async (t) => {
+  const archive = mkdtempSync(join(tmpdir(), "unreadable-"));
+  t.after(() => rmSync(archive, { recursive: true }));
+  mkdirSync(join(archive, "transcript.jsonl"));
+  await assert.rejects(wasLastRunInterrupted(archive), /EISDIR/);
 });

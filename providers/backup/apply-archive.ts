@@ -38,6 +38,7 @@ import { noteBackupAfterHandOver, singleCopyNote } from "./plan.ts";
 import { type SetOwner, stackMarkOf } from "./owner.ts";
 import { laterSetName } from "./sets.ts";
 import type { StoredCopy } from "./snapshot-record.ts";
+import { RawJson } from "./store/local-archive.ts";
 import { formatMB, receiveFile } from "./store/receive.ts";
 import { readEntries } from "./store/tar-entries.ts";
 import {
@@ -160,7 +161,7 @@ async function streamArchive(host: RemoteHost, options: ArchiveOptions): Promise
         packages: prepared.packages,
         tools: [...prepared.tools, `node: ${process.version}`],
         serials: tarListing.serials,
-        entries: tarListing.lines.map((json) => ({ toJSON: (): unknown => JSON.parse(json) })),
+        entries: tarListing.lines.map((json) => new RawJson(json)),
       };
       return { result, manifest };
     }).catch(async (error: unknown) => {

@@ -97,18 +97,26 @@ export async function writeManifest(
   await rename(tempPath, path);
 }
 
+export class RawJson {
+  readonly json: string;
+  constructor(json: string) {
+    this.json = json;
+  }
+}
+const jsonOf = (value: unknown): string => (value instanceof RawJson ? value.json : JSON.stringify(value));
+
 /** Yields readable JSON in chunks, with one line per key and one line per array element. */
 function* formatJsonLines(content: object): Iterable<string> {
   const fields = Object.entries(content).filter(([, value]) => value !== undefined);
   for (const [fieldIndex, [key, value]] of fields.entries()) {
     yield `${fieldIndex === 0 ? "{" : ","}\n  ${JSON.stringify(key)}: `;
-    if (!Array.isArray(value) || value.length === 0) yield JSON.stringify(value);
+    if (!Array.isArray(value) || value.length === 0) yield jsonOf(value);
     else {
       // Yield 1,000 entries at a time, because 20,000 separate writes would take longer than downloading the archive.
       for (let offset = 0; offset < value.length; offset += 1000)
         yield `${offset === 0 ? "[" : ","}\n    ${value
           .slice(offset, offset + 1000)
-          .map((item) => JSON.stringify(item))
+          .map(jsonOf)
           .join(",\n    ")}`;
       yield "\n  ]";
     }

@@ -209,7 +209,6 @@ export function checkRetirement(
   const { notes, routine = [], left = [], degraded = [], dependents } = withRisks;
   const seconds =
     faults.length > 0 ? undefined : undefinedIfRefused(() => retirementSeconds(world, accepted, before, secondsOf));
-  const accept = acknowledgeLine(acknowledge, findStaleRisks({ world, change }), risks);
   const reasons = faults.length > 0 ? faults : against;
   // A failure that may clear within a minute is not worth a look while its likely cause is known.
   const causes = findings.filter((each) => !isFailedCheck(each));
@@ -226,7 +225,9 @@ export function checkRetirement(
     against: refusalTexts(reasons),
     obstacles: refusalTexts(obstacles),
     risks,
-    ...(faults.length > 0 || risks.length === 0 ? {} : { accept }),
+    ...(faults.length > 0 || risks.length === 0
+      ? {}
+      : { accept: acknowledgeLine(acknowledge, findStaleRisks({ world, change }), risks) }),
     ...(seconds === undefined ? {} : { seconds: Math.round(seconds) }),
     ...(dependents && world.storage && { dependents: [...dependents] }),
     uncheckedDependents: findDependents(name, world, change).unchecked.map(({ text }) => escapeAsOneLine(text)),

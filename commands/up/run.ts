@@ -40,8 +40,10 @@ export async function runWithDisplay(call: PulumiCall): Promise<number | undefin
   const asks = call.isTerminal && parsed.verb === "up" && !parsed.isOn("yes");
   const first = await runDisplayed(asks ? withVerb("preview") : call);
   if (first.startError !== undefined) {
-    if (!call.isTerminal) console.error(first.startError);
-    if (!call.isTerminal) return first.code;
+    if (!call.isTerminal) {
+      console.error(first.startError);
+      return first.code;
+    }
     if (!/passphrase must be set/.test(first.startError) || "PULUMI_CONFIG_PASSPHRASE" in env) return undefined;
     const passphrase = await promptForSecret("Enter the passphrase of the stack: ");
     if (passphrase === undefined) return 1;

@@ -96,10 +96,12 @@ test("keeps both results of two simultaneous drills, and reports a damaged resul
   const summary = { at: "2026-01-01T00:00:00.000Z", set: setOfDay(1), says: "" };
   const [passed, failed] = [
     { ...summary, result: "passed" },
-    { ...summary, result: "failed" },
+    { ...summary, set: setOfDay(2), result: "failed" },
   ] as const;
   await Promise.all([saveDrillIn({ archive: folder }, passed), saveDrillIn({ archive: folder }, failed)]);
-  assert.deepEqual(await lastDrills(), { passed, failed });
+  // Either may be saved first, and a pass clears the last failure.
+  const { last, bySet } = (await catalogue()).drills;
+  assert.deepEqual([last.passed, bySet[passed.set]?.result, bySet[failed.set]?.result], [passed, "passed", "failed"]);
   writeFileSync(join(folder, "_drills.json"), '{"passed":');
   await saveDrillIn({ archive: folder }, failed);
   assert.match((await lastDrills()).damaged ?? "", /_drills\.json, was damaged/);

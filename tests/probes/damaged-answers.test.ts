@@ -14,7 +14,7 @@ import { localProbes } from "../../simulator/driver/probes.ts";
 import { Interrupter } from "../harness/interruption.ts";
 import { installCluster } from "../../simulator/model/install.ts";
 import { oneLineOf } from "../simulation/support.ts";
-import { isFullGrid, sampleOf } from "../support/samples.ts";
+import { isFullGrid, sampleOfRuns } from "../support/samples.ts";
 import { type Damage, damagesOf, hostMessage } from "./damage.ts";
 import {
   type ProbeQuery,
@@ -125,7 +125,7 @@ for (const scene of scenes)
       damagedBefore.add(title);
       return damagesOf(answer.stdout).map((damage) => ({ title, answer, damage }));
     });
-    for (const [title, some] of groupBy(sampleOf(cases, 211), (each) => each.title))
+    for (const [title, some] of groupBy(sampleOfRuns(cases, 211, 7), (each) => each.title))
       it(title, async () => {
         const problems: string[] = [];
         for (const { answer, damage } of some) {

@@ -25,7 +25,7 @@ import { components, type Machine } from "../../simulator/model/machine.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../harness/prepared-stacks.ts";
 import type { Stack } from "../harness/stack.ts";
-import { isFullRun, sampleOf } from "../support/samples.ts";
+import { isFullRun, sampleOf, sampleOfRuns } from "../support/samples.ts";
 import { assertRecoveryRefused, fromSet, recommended, recovered, withEmptyMasters } from "./recoveries.ts";
 import { assertAdviceResolves, requestedOperations } from "./requests.ts";
 import {
@@ -90,7 +90,7 @@ for (const [title, prepare] of sampleOf(Object.entries(situations), 2))
     const stops = [...steps.keys()]
       .slice(0, last)
       .flatMap((at) => [killAt(at, "within"), ...(isFullRun ? [killAt(at + 1)] : [])]);
-    for (const stop of sampleOf(stops)) {
+    for (const stop of sampleOfRuns(stops)) {
       const stack = start.copy();
       assert.notEqual((await stack.recover(request, { stop })).error, "");
       if (stack.cluster.machines.some(({ recovery }) => recovery))

@@ -16,7 +16,7 @@ import { type ClusterShape, setPower, site } from "../../simulator/model/install
 import { cureMachine, makeSick } from "../../simulator/model/sickness.ts";
 import { adoptedStack } from "../harness/prepared-stacks.ts";
 import type { Run, Stack, UpOptions } from "../harness/stack.ts";
-import { sampleOf } from "../support/samples.ts";
+import { sampleOfRuns } from "../support/samples.ts";
 import {
   afterEachKill,
   assertNoAction,
@@ -191,7 +191,7 @@ describe("reversing a retirement while another master is broken", () => {
       const start = (await adopt({ masters })).deleteLine(kept);
       const { steps } = await quickUp(start.copy());
       const last = steps.findIndex((step) => step.do === "remove-member");
-      for (const at of [...sampleOf([...steps.keys()].slice(0, last)), last]) {
+      for (const at of [...sampleOfRuns([...steps.keys()].slice(0, last)), last]) {
         const stack = start.copy();
         await quickUp(stack, at % 2 === 0 ? killAt(at) : failAt(at));
         await finish(retire(stack.putLine(kept), broken), kept).catch((cause: unknown) => {
@@ -206,7 +206,7 @@ describe("reversing a retirement while another master is broken", () => {
   it("[slow] continues after a kill in either run", async () => {
     const start = retireDead(await halfRetired(), second);
     const reversed = start.copy();
-    for (const at of sampleOf([...(await recover(reversed)).steps.keys()])) {
+    for (const at of sampleOfRuns([...(await recover(reversed)).steps.keys()])) {
       const stack = start.copy();
       await quickUp(stack, killAt(at, "within"));
       await finish(stack, fourth);

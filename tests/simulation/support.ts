@@ -7,7 +7,7 @@ import type { Cluster } from "../../simulator/model/cluster.ts";
 import { reinstall, setPower, site } from "../../simulator/model/install.ts";
 import { type Machine, components, isStarted } from "../../simulator/model/machine.ts";
 import type { Run, Stack } from "../harness/stack.ts";
-import { sampleOf } from "../support/samples.ts";
+import { sampleOfRuns } from "../support/samples.ts";
 
 export const masterName = (n: number): string => site.master(n).name;
 export const nodeName = (n: number): string => site.node(n).name;
@@ -77,7 +77,7 @@ export function filesOfSite({ machines, inventory }: Cluster, ...except: readonl
 export async function afterEachKill(
   start: Stack,
   afterKill: (stack: Stack, killed: Run, uninterrupted: Run) => Promise<void>,
-  sample: (positions: readonly number[]) => readonly number[] = sampleOf,
+  sample: (positions: readonly number[]) => readonly number[] = sampleOfRuns,
 ): Promise<void> {
   const uninterrupted = await quickUp(start.copy());
   for (const at of sample([...uninterrupted.steps.keys()])) {

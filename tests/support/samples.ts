@@ -19,3 +19,9 @@ export const samples = (count: number): number => (isThorough ? count : Math.cei
 /** Returns all cases in a thorough run, such as CI, otherwise one in `every`, and at least one. */
 export const sampleOf = <T>(cases: readonly T[], every = 8): T[] =>
   cases.filter((_case, at) => isThorough || at % every === 5 % Math.min(every, cases.length));
+
+/** Like `sampleOf`, for cases that each cost a whole run. CI tries one in `everyInCi`, and a full run tries them all. */
+export const sampleOfRuns = <T>(cases: readonly T[], every = 8, everyInCi = 3): T[] =>
+  isThorough && !isFullRun && !isFullGrid
+    ? cases.filter((_case, at) => at % everyInCi === 1 % cases.length)
+    : sampleOf(cases, every);

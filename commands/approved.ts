@@ -7,6 +7,7 @@ import { type PlanDocument, planSchema } from "../providers/engine/pages/documen
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
 import { cliCommand } from "../providers/formats/text/own-command.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import { errorCode } from "../providers/remote/host/errors.ts";
 import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
 import { takeOption } from "./pulumi-args.ts";
 
@@ -117,9 +118,10 @@ export function readPlanFile(path: string): PlanDocument {
   try {
     // `trim` also removes a byte order mark.
     return planSchema.parse(JSON.parse(readFileSync(path, "utf8").trim()));
-  } catch {
+  } catch (error) {
+    const problem = "syscall" in Object(error) ? `cannot be read (${errorCode(error)})` : "is not a valid plan file";
     throw new Refusal("usage", {
-      summary: `${path} ${existsSync(path) ? "is not a valid plan file" : "does not exist"}.`,
+      summary: `${path} ${existsSync(path) ? problem : "does not exist"}.`,
       fix: `Use a file written by \`${cliCommand("plan", "--json")}\`, and saved as UTF-8.`,
     });
   }

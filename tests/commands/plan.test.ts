@@ -64,6 +64,12 @@ test("a missing plan file is refused before pulumi starts", () =>
     /plan\.json does not exist/,
   ));
 
+test("a plan file that cannot be read is not called invalid", () =>
+  assert.rejects(
+    upApproved(import.meta.dirname, () => assert.fail()),
+    /cannot be read \(EISDIR\)/,
+  ));
+
 test("an approved run that succeeds without making a plan is reported as failed", () =>
   assert.rejects(
     upApproved("7f3a-91c2-0b5d", () => Promise.resolve(0)),

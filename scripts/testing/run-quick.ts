@@ -17,8 +17,9 @@ import { watchVerdict } from "./verdict.ts";
 
 /** The planners allocate many short-lived objects; a larger young generation saves garbage collections. */
 const execArgv = ["--max-semi-space-size=64"];
-/** Returns the timeout for all the tests in one process. `--full-grid` makes the simulation tests much longer. */
-const processTimeout = (): number => ("OPENSHIFT_MASTERS_TEST_FULL_GRID" in process.env ? 120 : 30) * 60_000;
+/** Ends a process whose tests hang. It must leave room for a slow machine, and for all cases in a full run. */
+const processTimeout = (): number =>
+  (["ALL", "FULL_GRID"].some((name) => `OPENSHIFT_MASTERS_TEST_${name}` in process.env) ? 240 : 60) * 60_000;
 
 interface GroupResult {
   readonly success: boolean;

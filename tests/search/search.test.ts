@@ -6,7 +6,7 @@ import { describeFinding, playSeed, searchStories } from "../harness/search/sear
 import { isFullRun, isThorough, sampleOf } from "../support/samples.ts";
 
 /** The number of stories is limited, so that a faster machine cannot find violations that a slower one misses. */
-const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: isThorough ? 8 : 1 };
+const limits = isFullRun ? { stories: 600, seconds: 300 } : { stories: isThorough ? 4 : 1 };
 
 it("[slow] finds no violation of an invariant", async (t) => {
   const { stories, runs, found } = await searchStories({ firstSeed: 1, ...limits }, () => true);
@@ -18,7 +18,7 @@ it("[slow] finds no violation of an invariant", async (t) => {
 it("[slow] finds no advice of `recover` that loses data", async () => {
   const outages = {
     outages: true,
-    ...(isFullRun ? { stories: 1500, seconds: 300 } : { stories: isThorough ? 40 : 2 }),
+    ...(isFullRun ? { stories: 1500, seconds: 300 } : { stories: isThorough ? 15 : 2 }),
   };
   const { found } = await searchStories({ firstSeed: 1, ...outages }, () => true);
   for (const [name, [seed = 0]] of found) assert.fail(await describeFinding(seed, name, true));

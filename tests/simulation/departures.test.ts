@@ -10,7 +10,7 @@ import { haproxyCfg } from "../../simulator/model/texts.ts";
 import { adoptedStack, preparedOnce } from "../harness/prepared-stacks.ts";
 import { asFirstRelease } from "../harness/released-state.ts";
 import type { Run, Stack } from "../harness/stack.ts";
-import { sampleOf } from "../support/samples.ts";
+import { sampleOfRuns } from "../support/samples.ts";
 import {
   assertNoAction,
   masterName,
@@ -53,7 +53,7 @@ describe("an interrupted retirement is finished by the next run", async () => {
   const points = [
     ...new Map(lastOfEachKind.map((at) => [describeStep(steps[at] ?? assert.fail()).replace(/ \S+/, ""), at])),
   ];
-  for (const [kind, at] of sampleOf(points)) {
+  for (const [kind, at] of sampleOfRuns(points)) {
     for (const [what, way] of Object.entries(ways))
       it(`[slow] ${what} at ${kind}`, async () => {
         await quickUp(stack.deleteLine(m3), { ...way, at });

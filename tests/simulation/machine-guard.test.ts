@@ -8,7 +8,7 @@ import { addNode, site } from "../../simulator/model/install.ts";
 import { nfsVolume } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../harness/prepared-stacks.ts";
 import type { Stack, UpOptions } from "../harness/stack.ts";
-import { sampleOf } from "../support/samples.ts";
+import { sampleOfRuns } from "../support/samples.ts";
 import { etcdName, masterName, nodeName, oneLineOf, powerOff, quickUp } from "./support.ts";
 
 const [m3, n0] = [masterName(3), nodeName(0)];
@@ -38,7 +38,7 @@ for (const [role, prepare] of Object.entries(retirements))
     const [start, host] = await prepare();
     assert.match(await verdictAfterUp(start.copy(), host), /is still part of the cluster/);
     const { steps } = await quickUp(start.deleteLine(host).copy());
-    for (const at of [...sampleOf([...steps.keys()]), steps.length - 1]) {
+    for (const at of [...sampleOfRuns([...steps.keys()]), steps.length - 1]) {
       const stack = start.copy();
       // If a step on another host fails and is only postponed, the retired host itself is done.
       const stop = at % 2 === 0 || steps[at]?.apart ? killAt(at) : failAt(at);

@@ -90,7 +90,7 @@ for (const [title, prepare] of sampleOf(Object.entries(situations), 2))
     const stops = [...steps.keys()]
       .slice(0, last)
       .flatMap((at) => [killAt(at, "within"), ...(isFullRun ? [killAt(at + 1)] : [])]);
-    for (const stop of sampleOfRuns(stops)) {
+    for (const stop of sampleOfRuns(stops, 8, 5)) {
       const stack = start.copy();
       assert.notEqual((await stack.recover(request, { stop })).error, "");
       if (stack.cluster.machines.some(({ recovery }) => recovery))

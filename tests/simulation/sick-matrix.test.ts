@@ -8,7 +8,7 @@ import { canBeSick, makeSick } from "../../simulator/model/sickness.ts";
 import { appPod } from "../../simulator/model/workloads.ts";
 import { adoptedStack } from "../harness/prepared-stacks.ts";
 import { Stack } from "../harness/stack.ts";
-import { isFullRun, sampleOf } from "../support/samples.ts";
+import { sampleOf, sampleOfRuns } from "../support/samples.ts";
 import { requestedOperations } from "./requests.ts";
 import { sickMatrix } from "./sick-matrix.ts";
 import { masterName, nodeName, quickUp } from "./support.ts";
@@ -58,10 +58,8 @@ for (const [column, [operation, { before, request }]] of sampleOf(
     const cells = places.flatMap((place) => sicknesses.map((sickness) => ({ ...place, sickness })));
     // The sample has another sickness and place for each operation.
     const start = (column * (sicknesses.length + 2)) % cells.length;
-    const sample = sampleOf([...cells.slice(start), ...cells.slice(0, start)], cells.length);
-    // An addition takes many steps, so only a full run tries each of its cells.
-    const isThinned = /addition|move/.test(operation) && !isFullRun;
-    for (const { title, n, remaining, sickness } of sample.filter((_cell, at) => !isThinned || at % 5 === 0))
+    const sample = sampleOfRuns([...cells.slice(start), ...cells.slice(0, start)], cells.length, 5);
+    for (const { title, n, remaining, sickness } of sample)
       it(`${sickness} on ${title}`, async () => {
         const stack = (await (prepared[n] ??= prepare(n))).copy();
         const accepted = structuredClone(stack.config);

@@ -124,7 +124,7 @@ test("a merge applies only the reviewed plan, a retry finishes it, and a colleag
   assert.notEqual(changed.code, 0);
   assert.match(changed.stdout, /Error code: not-approved/);
   assert.match(changed.stderr, /lb-0\S+ \/etc\/haproxy\/haproxy\.cfg was modified after the approved plan/);
-  assert.doesNotMatch(changed.stdout, /running/);
+  assert.doesNotMatch(changed.stdout, /^ +\d+ running/m);
   await runScriptOn("lb-0", "sed -i '$d' /etc/haproxy/haproxy.cfg");
   assert.equal((await memberIdsOn("master-0")).length, 4);
 
@@ -156,7 +156,7 @@ test("a merge applies only the reviewed plan, a retry finishes it, and a colleag
   execFileSync("pkill", ["-TERM", "-f", `^node .* --approved ${plans}/`]);
   const cancelled = await merged;
   assert.notEqual(cancelled.code, 0);
-  assert.match(cancelled.stdout, /^ +1 done +back up[^]*^ +\d+ not run +verify/m);
+  assert.match(cancelled.stdout, /^ +1 running[^]*^ +1 done +back up[^]*^ +\d+ not run +verify/m);
   assert.equal((await memberIdsOn("master-0")).length, 4);
 
   const done = await job("up", "main");

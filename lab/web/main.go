@@ -115,7 +115,7 @@ func watch(watchURL string, endpoints *atomic.Pointer[[]string]) error {
 		return err
 	}
 	request.Header.Set("Authorization", "Bearer "+string(token))
-	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: "kubernetes"}, DisableKeepAlives: true}
 	answer, err := (&http.Client{Transport: transport, Timeout: 25 * time.Second}).Do(request)
 	if err != nil {
 		return err

@@ -66,7 +66,7 @@ test("the leader, which holds the CA, is retired although pulumi is killed while
   const preview = await stack.set("credentials", "destroy").drop("etcd-0").previewInBrief();
   assertSucceeded(preview);
   assert.match(preview.output, /Retire etcd-0\.example\.com \(192\.168\.55\.41\), an etcd host\n/);
-  assert.match(preview.output, /masters: 4 \(unchanged\) · etcd members: 4 \(4 healthy\) → 3/);
+  assert.match(preview.output, /masters: 4 \(unchanged\)\s+etcd members: 4 \(4 healthy\) → 3/);
 
   await underClientLoad("the leader of 3.2.32 leaves", ["etcd-1", ...living, "etcd-0"], async () => {
     await stack.killedBy("EtcdMembership:stop-leader:in:kill-engine");

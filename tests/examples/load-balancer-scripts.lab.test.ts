@@ -55,12 +55,13 @@ function runPoolCommand(command: string, env: Record<string, string>): Promise<P
   const child = spawn("/bin/sh", ["-c", command], {
     cwd: folder,
     env: { PATH: `${bin}:${process.env["PATH"] ?? ""}`, ...env },
-    stdio: ["ignore", "pipe", "pipe"],
+    // The watchdog's `sleep` outlives the command. It inherits the last pipe, so `close` waits for it too.
+    stdio: ["ignore", "pipe", "pipe", "pipe"],
     timeout: 60_000,
   });
   let output = "";
   for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding("utf8").on("data", (part: string) => (output += part));
+    stream?.setEncoding("utf8").on("data", (part: string) => (output += part));
   return new Promise((resolve) => child.on("close", (code) => resolve({ code, output })));
 }
 const setAndVerify = (script: string): string =>

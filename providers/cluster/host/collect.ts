@@ -18,7 +18,7 @@ import {
   secretCertificatesProbe,
 } from "./certificates.ts";
 import { parseMachine } from "./facts.ts";
-import { type FitnessFacts, type FitnessQuery, fitnessProbe, parseFitnessFacts } from "./fitness.ts";
+import { type FitnessFacts, type FitnessQuery, fitnessProbe, hasTimedOut, parseFitnessFacts } from "./fitness.ts";
 import { maxFileBytes, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import {
@@ -51,9 +51,12 @@ export const probeSecretCertificates = (host: RemoteHost): Promise<CertificateLi
 export const probePendingRequests = (host: RemoteHost): Promise<PendingRequests | Unknown> =>
   queryOrUnknown(host, pendingRequestsProbe(), listingOptions("certificate signing requests"), parsePendingRequests);
 
-export function probeFitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown> {
+/** A busy host can miss a time limit, especially during our other queries. So a part has hung only if it does so twice. */
+export async function probeFitness(host: ScriptRunner, query: FitnessQuery): Promise<FitnessFacts | Unknown> {
   const options = { what: "checking that the host can do its steps", deadline: 60, limit: 2 * maxFileBytes };
-  return queryOrUnknown(host, fitnessProbe(query), options, (stdout) => parseFitnessFacts(stdout, query));
+  const ask = () => queryOrUnknown(host, fitnessProbe(query), options, (stdout) => parseFitnessFacts(stdout, query));
+  const facts = await ask();
+  return !("unknown" in facts) && hasTimedOut(facts) ? ask() : facts;
 }
 
 export async function probeHostsFile(host: RemoteHost): Promise<HostsFileFacts | Unreachable> {

@@ -8,7 +8,7 @@ import { masterPaths, volumeFolderName } from "../paths.ts";
 import { withFramedOutput } from "./framed-output.ts";
 import { askRuntimeShell, noClientStatus, unlessHungShell } from "./hanging-parts.ts";
 import { apiSocketShell, listenerPidCommand } from "./probe.ts";
-import { Sections, parseFramedOutput } from "./sections.ts";
+import { Sections, describeExitCode, parseFramedOutput } from "./sections.ts";
 
 export interface FitnessQuery {
   /** The files and folders that will be written. */
@@ -38,6 +38,9 @@ export interface FitnessFacts extends PartlyKnown {
   /** `unmounted` means that the file is on the host, but the pod cannot see it. */
   readonly missingFiles: Readonly<Record<string, "missing" | "unmounted">>;
 }
+
+export const hasTimedOut = ({ space, runtimeError, hungMounts }: FitnessFacts): boolean =>
+  Object.values(space).includes("hung") || runtimeError === describeExitCode(124) || hungMounts.length > 0;
 
 /** `space PATH…` prints one line for each path, about the nearest folder that exists. */
 const spaceShell = `space() { for path; do unless_hung 'p=$(readlink -m -- "$1") || exit; d=$p; uid=$(id -u)

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { describe, it } from "node:test";
 import { promisify } from "node:util";
+import { probeFitness } from "../../../providers/cluster/host/collect.ts";
 import {
   type FitnessFacts,
   type FitnessQuery,
@@ -103,6 +104,28 @@ echo 'servingInfo: { bindAddress: 127.0.0.11:8443 }' >${masterPaths.masterConfig
     it(`judge a runtime that ${situation}`, async () => {
       const docker = `case "$*" in ps*=api) ${list} ;; inspect*) ${inspect} ;; exec*) ${exec} ;; esac`;
       assert.equal((await fitnessAfter(`fake bin/docker '${docker}'`, { pods: true })).runtimeError, error);
+    });
+
+  const volume = `/mnt/${volumeFolderName}/pods/a/volumes/data`;
+  for (const [part, stall, asked] of [
+    ["disk", "hang nfs", { paths: ["/mnt/nfs/a"] }],
+    ["volume", `hang ${volume}`, { mounts: true }],
+    ["runtime", "fake bin/docker 'exec sleep 600'", { pods: true }],
+  ] as const)
+    it(`report a ${part} as hung only if it times out twice`, async () => {
+      const query = { paths: [], pods: false, mounts: false, files: [], peers: [], ...asked };
+      const isHungAfter = async (...setups: string[]): Promise<boolean> => {
+        const ask = async (script: string) => {
+          const stdout = await runInNamespace(setups.shift() ?? assert.fail("asked too often"), script);
+          return { code: 0, stdout, stderr: "", bytes: Buffer.from(stdout), took: 0 };
+        };
+        const facts = await probeFitness({ name: "m0", ask, run: ask }, query);
+        assert.ok(!("unknown" in facts), JSON.stringify(facts));
+        return facts.space["/mnt/nfs/a"] === "hung" || facts.hungMounts.length > 0 || facts.runtimeError !== undefined;
+      };
+      const healthy = "fake bin/docker :";
+      const verdicts = [isHungAfter(healthy), isHungAfter(stall, healthy), isHungAfter(stall, stall)];
+      assert.deepEqual(await Promise.all(verdicts), [false, false, true]);
     });
 
   it("report the runtime as not checked if its client is missing", async () => {

@@ -282,7 +282,8 @@ test(
       [backups["master-2.example.com"]?.archive, snapshot.archive],
       [archiveInSet(now, "master", "master-2"), archiveInSet(now, "etcd-snapshot")],
     );
-    assert.equal((await stack.own("record")).output.match(/ done\n +take backups /g)?.length, 3);
+    // The `up` with a new stamp, and three runs of `backup`.
+    assert.equal((await stack.own("record")).output.match(/ done\n +take backups /g)?.length, 4);
   },
 );
 

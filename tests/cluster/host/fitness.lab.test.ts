@@ -33,8 +33,11 @@ async function runInNamespace(setup: string, script: string): Promise<string> {
   return (await promisify(execFile)(machineTool("unshare"), args, { env })).stdout;
 }
 
+const nothingAsked: FitnessQuery = { paths: [], pods: false, mounts: false, files: [], peers: [] };
+const fitnessQueryWith = (asked: Partial<FitnessQuery>): FitnessQuery => ({ ...nothingAsked, ...asked });
+
 async function fitnessAfter(setup: string, asked: Partial<FitnessQuery>): Promise<FitnessFacts> {
-  const query = { paths: [], pods: false, mounts: false, files: [], peers: [], ...asked };
+  const query = fitnessQueryWith(asked);
   return parseFitnessFacts(await runInNamespace(setup, fitnessProbe(query)), query);
 }
 
@@ -113,13 +116,12 @@ echo 'servingInfo: { bindAddress: 127.0.0.11:8443 }' >${masterPaths.masterConfig
     ["runtime", "fake bin/docker 'exec sleep 600'", { pods: true }],
   ] as const)
     it(`report a ${part} as hung only if it times out twice`, async () => {
-      const query = { paths: [], pods: false, mounts: false, files: [], peers: [], ...asked };
       const isHungAfter = async (...setups: string[]): Promise<boolean> => {
         const ask = async (script: string) => {
           const stdout = await runInNamespace(setups.shift() ?? assert.fail("asked too often"), script);
           return { code: 0, stdout, stderr: "", bytes: Buffer.from(stdout), took: 0 };
         };
-        const facts = await probeFitness({ name: "m0", ask, run: ask }, query);
+        const facts = await probeFitness({ name: "m0", ask, run: ask }, fitnessQueryWith(asked));
         assert.ok(!("unknown" in facts), JSON.stringify(facts));
         return facts.space["/mnt/nfs/a"] === "hung" || facts.hungMounts.length > 0 || facts.runtimeError !== undefined;
       };

@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Failed, runCommand } from "../tools/command.ts";
 import { withProgress } from "../tools/progress.ts";
+import { bootCluster } from "./boot.ts";
 import { type LabHosts, buildOutputs, etcdHostsIn, isMasterName, qualifiedName } from "./cluster.ts";
-import { labKubectl, waitHealthy } from "./health.ts";
-import { containerName, podman, removeHosts, runInHost, saveEtcd, startHosts, writeTrees } from "./hosts.ts";
+import { labKubectl } from "./health.ts";
+import { containerName, podman, removeHosts, runInHost, saveEtcd, writeTrees } from "./hosts.ts";
 import { type Programs, programsKey } from "./programs.ts";
 import { type Shape, labBalancerPort } from "./shapes.ts";
 
@@ -129,10 +130,9 @@ export async function makeInitialState(hosts: LabHosts, kind: LabKind): Promise<
   mkdirSync(join(part, "etcd"), { recursive: true });
   await writeTrees(join(part, "trees"), hosts, kind);
   await removeHosts();
-  await withProgress(`first boot of ${masters.length} masters and the other hosts`, async () => {
-    await startHosts(hosts, programs, join(part, "trees"), { shape });
-    await waitHealthy(hosts, shape);
-  });
+  await withProgress(`first boot of ${masters.length} masters and the other hosts`, () =>
+    bootCluster(hosts, programs, join(part, "trees"), { shape }),
+  );
   await withProgress("giving the cluster some life", () => fillCluster(masters, members, part, shape));
   await podman("stop", "--time", "20", ...new Set([...masters, ...members].map(containerName)));
   for (const member of members) await saveEtcd(member, join(part, "etcd"), shape);

@@ -28,7 +28,7 @@ const outputOrNothing = (command: string, args: readonly string[]): Promise<stri
     child.on("error", () => resolve(""));
     child.on("close", () => resolve(text));
   });
-const curl = (url: string, ...more: string[]): Promise<string> =>
+export const healthText = (url: string, ...more: string[]): Promise<string> =>
   outputOrNothing("curl", ["-sk", "--max-time", "3", ...more, url]);
 
 /** Runs kubectl as system:admin. By default, `server` is the address of lb-0. */
@@ -58,9 +58,9 @@ export async function checkLabHealth(hosts: LabHosts, shape: readonly Shape[]): 
   ];
   const count = (texts: readonly string[], pattern: RegExp) => texts.filter((text) => pattern.test(text)).length;
   const [apis, etcds, balancers, endpoints] = await Promise.all([
-    Promise.all(masters.map(([, address]) => curl(`https://${address}:${port}/healthz/ready`))),
-    Promise.all(members.map((address) => curl(`https://${address}:2379/health`, ...client))),
-    Promise.all(labFrontends(shape).map((frontend) => curl(`https://${frontend}/healthz/ready`))),
+    Promise.all(masters.map(([, address]) => healthText(`https://${address}:${port}/healthz/ready`))),
+    Promise.all(members.map((address) => healthText(`https://${address}:2379/health`, ...client))),
+    Promise.all(labFrontends(shape).map((frontend) => healthText(`https://${frontend}/healthz/ready`))),
     labKubectl(
       ["get", "endpoints", "kubernetes", "-o", "jsonpath={.subsets[0].addresses[*].ip}"],
       port,

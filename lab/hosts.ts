@@ -2,6 +2,7 @@
 import { existsSync, globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { masterPaths } from "../providers/cluster/paths.ts";
 import { Failed, runCommand } from "../tools/command.ts";
 import {
   type LabHosts,
@@ -68,12 +69,20 @@ export async function removeOneHost(host: string): Promise<void> {
   rmSync(join(stateFolder, host), { recursive: true, force: true });
 }
 
-/** Starts the hosts from their file trees in the folder `trees`. `data` may have their etcd data, from `saveEtcd`. */
+interface HostStartOptions {
+  readonly shape?: readonly Shape[];
+  /** A folder with the hosts' etcd data, from `saveEtcd`. */
+  readonly data?: string | undefined;
+  /** These static pod manifests get a leading dot, so that the kubelet ignores them. */
+  readonly hiddenPods?: readonly string[];
+}
+
+/** Starts the hosts from their file trees in the folder `trees`. */
 export async function startHosts(
   hosts: LabHosts,
   programs: Programs,
   trees: string,
-  { shape = [], data }: { shape?: readonly Shape[]; data?: string } = {},
+  { shape = [], ...files }: HostStartOptions = {},
 ): Promise<void> {
   const called = (host: string) => (shape.includes("short-names") && isMasterName(host) ? host : qualifiedName(host));
   const networks = shape.includes("two-networks") ? [labNetwork, sshNetwork] : [labNetwork];
@@ -86,7 +95,12 @@ export async function startHosts(
   const image = await hostImageWith(programs.tools);
   await Promise.all(
     Object.entries(hosts).map(([host, address]) =>
-      startHost({ host, address, ssh: sshAddress(address, shape), called: called(host), image }, programs, trees, data),
+      startHost(
+        { host, address, ssh: sshAddress(address, shape), called: called(host), image },
+        programs,
+        trees,
+        files,
+      ),
     ),
   );
   // A bridge otherwise takes the lowest MAC of its ports, which may change whenever a host is added or removed.
@@ -119,7 +133,7 @@ async function startHost(
   { host, address, ssh, called, image }: Readonly<Record<"host" | "address" | "ssh" | "called" | "image", string>>,
   programs: Programs,
   trees: string,
-  data: string | undefined,
+  { data, hiddenPods = [] }: HostStartOptions,
 ): Promise<void> {
   const volumes = await programVolumes(host, programs);
   if (runsKubelet(host)) {
@@ -157,17 +171,19 @@ async function startHost(
     "/sbin/init",
   );
   const etcd = data === undefined ? [] : globSync(`${host}.*.tar`, { cwd: data }).map((name) => join(data, name));
+  const renames = hiddenPods.map((name) => `s,${masterPaths.pods}/${name}$,${masterPaths.pods}/.${name},`);
   // Copy the tree as one tar stream, with root as the owner of every file.
   await runCommand("bash", [
     "-c",
     `set -o pipefail
     # podman saves its standard input in a temporary file, and never deletes it.
     TMPDIR=$(mktemp -d /var/tmp/lab-copy.XXXXXX) || exit; export TMPDIR; trap 'rm -rf "$TMPDIR"' EXIT
-    tar -C "$1" --owner=0 --group=0 -cf - . | podman cp - "$2":/
-    for data in "\${@:3}"; do podman cp - "$2":/var/lib/ <"$data" || exit; done`,
+    tar -C "$1" --owner=0 --group=0 \${3:+--transform "$3"} -cf - . | podman cp - "$2":/
+    for data in "\${@:4}"; do podman cp - "$2":/var/lib/ <"$data" || exit; done`,
     "copy",
     join(trees, host),
     containerName(host),
+    renames.join(";"),
     ...etcd,
   ]);
   await podman("start", containerName(host));

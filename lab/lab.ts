@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { Failed } from "../tools/command.ts";
 import { engine, hasEngine } from "../tools/engine.ts";
 import { main, showProgress, withProgress } from "../tools/progress.ts";
+import { bootCluster } from "./boot.ts";
 import { breakHost, cureHost } from "./break.ts";
 import { buildLab } from "./build.ts";
 import {
@@ -26,9 +27,9 @@ import { writeDrillPrograms } from "./drill-programs.ts";
 import { keepEtcdOnlyInPods } from "./etcd-in-pod.ts";
 import { oldEtcd } from "./etcd32.ts";
 import { initialStateFolder, makeInitialState } from "./golden.ts";
-import { checkLabHealth, isHealthy, waitHealthy } from "./health.ts";
+import { checkLabHealth, isHealthy } from "./health.ts";
 import { toolsFolderOf, toolsVariable } from "./host-tools.ts";
-import { containerName, hostExists, podman, removeHosts, startHosts } from "./hosts.ts";
+import { containerName, hostExists, podman, removeHosts } from "./hosts.ts";
 import { takeLab, useLab } from "./lab-lock.ts";
 import { currentLabHosts, loseMachine, newMachineFor, publishName, rebootHost } from "./new-machine.ts";
 import { addNodes, hasAddedNodes, simulateWorkers } from "./nodes.ts";
@@ -80,11 +81,10 @@ export async function resetLab(wanted: LabOptions = savedOptions()): Promise<Lab
   const folder = await makeInitialState(hosts, kind);
   await withProgress(`lab of ${options.masters} masters: back to its first state`, async () => {
     await removeHosts();
-    await startHosts(hosts, programs, join(folder, "trees"), { shape, data: join(folder, "etcd") });
+    await bootCluster(hosts, programs, join(folder, "trees"), { shape, data: join(folder, "etcd") });
     writeStack(hosts, shape);
     await writeDrillPrograms(stackFiles.programs, programs);
     saveLabOptions(options);
-    await waitHealthy(hosts, shape);
   });
   return hosts;
 }

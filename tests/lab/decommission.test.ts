@@ -456,16 +456,19 @@ test("an approved or saved plan is refused before anything is touched when a byt
 test("pulumi up --plan goes from five masters to three under API and etcd load, and replans where a file has changed", async () => {
   docker = await Promise.all(stayingHostNames.map(dockerSince));
   effects = await ObservedEffects.on(allHosts);
+  // The clients share the processors with five masters. At their full rate they saturate a slow machine, on which
+  // Preflight then rightly refuses to begin. So CI sends a third of it.
+  const pace = isFullRun ? 1 : 3;
   const load = await startLoad(["192.168.55.5", "192.168.55.6", "192.168.55.5:9443"], {
-    fresh: 500,
-    kept: 400,
-    reads: 2000,
+    fresh: 500 * pace,
+    kept: 400 * pace,
+    reads: 2000 * pace,
     watches: true,
   });
   const writer = startWriter(
     [8, 12, 13, 21, 22].map((last) => `192.168.55.${last}`),
     3,
-    60,
+    60 * pace,
   );
   const pods = await startServiceLoad("192.168.55.5", 250);
   const ran = await stack

@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from "node:os";
 import pLimit from "p-limit";
-import { masterPaths } from "../providers/cluster/paths.ts";
+import { apiPod, controllersPod, masterPaths } from "../providers/cluster/paths.ts";
 import { type LabHosts, isMasterName } from "./cluster.ts";
 import { checkLabHealth, healthText, waitHealthy } from "./health.ts";
 import { runInHost, startHosts, waitForLab } from "./hosts.ts";
@@ -18,7 +18,10 @@ export async function bootCluster(
   trees: string,
   { shape, data }: { shape: readonly Shape[]; data?: string },
 ): Promise<void> {
-  const healthUrls = { "apiserver.yaml": `${labApiPort(shape)}/healthz/ready`, "controller.yaml": "8444/healthz" };
+  const healthUrls = {
+    [apiPod.manifest]: `${labApiPort(shape)}/healthz/ready`,
+    [controllersPod.manifest]: `${controllersPod.port}/healthz`,
+  };
   await startHosts(hosts, programs, trees, { shape, data, hiddenPods: Object.keys(healthUrls) });
   await waitForLab("every etcd member is healthy", async () => {
     const { etcds, members } = await checkLabHealth(hosts, shape);

@@ -24,14 +24,14 @@ config:
   openshift-masters:loadBalancers:
     lb-0.example.com: { address: 192.168.55.5, config: /etc/haproxy/haproxy.cfg, service: haproxy }
     lb-1.example.com: { address: 192.168.55.6, config: /etc/haproxy/haproxy.cfg, service: haproxy }
-    # For a load balancer other than haproxy, provide your own commands (docs/how-to/use-another-load-balancer.md):
+    # For a load balancer other than haproxy, provide your own commands (docs/load-balancers.md#another-load-balancer):
     # f5: { kind: command, set: ./f5.sh set, verify: ./f5.sh verify, environment: { F5_POOL: openshift-api } }
 
   # The other hosts of the cluster. They are listed because flannel's configuration on each has the masters' addresses.
   openshift-masters:nodes:
     node-0.example.com: { address: 192.168.55.31 }
 
-  # To drain and retire a node when you delete its entry above (docs/how-to/retire-nodes.md):
+  # To drain and retire a node when you delete its entry above (docs/retire.md#retire-nodes):
   # openshift-masters:retireNodes: true
 
   # The Ansible inventory: a file or folder on this machine, or `{}` for Ansible's default inventory on this machine.
@@ -45,11 +45,11 @@ config:
     keep: 7 # how many complete, verified backup sets to keep per host, in both places
     stamp: "2026-11-23" # change this value to make the next run take a new backup set
     # encrypt: ./backup.pub # an age public key, used to encrypt the copies on this machine
-    # drill: true # test-boot each backup set on this machine before any change (docs/how-to/back-up-and-test-backups.md)
+    # drill: true # test-boot each backup set on this machine before any change (docs/back-up.md)
     # rehearsal: { host: etcd.example.com, address: 192.168.55.40 } # test-restore snapshots on this host instead of locally
 
   # The drain timeout in seconds, and what to do if a drain is blocked: `leave` keeps the master out of the load
-  # balancers, and `put-back` adds it again (docs/concepts/drain.md):
+  # balancers, and `put-back` adds it again (docs/dependents.md#blocked-drains):
   # openshift-masters:drain: { timeout: 300, blocked: leave }
 
   # How many nodes have their flannel configuration updated at the same time:
@@ -58,7 +58,7 @@ config:
   # If true, a removed etcd member's data is renamed to member.removed-<run> on its host. The data is never deleted:
   # openshift-masters:etcd: { purge: false }
 
-  # To delete retired hosts from /etc/hosts on all hosts in this file (docs/how-to/finish-a-retirement.md):
+  # To delete retired hosts from /etc/hosts on all hosts in this file (docs/finish-a-retirement.md):
   # openshift-masters:etcHosts: clean
 
   # The risks that you accept, such as [below-three-masters, even-members]. A preview lists those that a change needs.

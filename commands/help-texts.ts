@@ -64,7 +64,7 @@ export const pulumiCommandHelp = {
       ...pulumiStackHelp,
     },
     example: "--diff",
-    manual: "docs/concepts/how-it-works.md",
+    manual: "docs/how-it-works.md",
   },
   up: {
     what: "Apply the stack configuration, or resume an interrupted run",
@@ -82,7 +82,7 @@ export const pulumiCommandHelp = {
       ...pulumiStackHelp,
     },
     example: "--approved 7f3a-91c2-0b5d",
-    manual: "docs/how-to/retire-a-master.md",
+    manual: "docs/retire.md",
   },
   refresh: {
     what: "Compare the Pulumi state with the hosts to detect drift",
@@ -91,14 +91,14 @@ export const pulumiCommandHelp = {
     ],
     options: { ...yesHelp, ...pulumiStackHelp },
     example: "--yes",
-    manual: "docs/concepts/how-it-works.md#drift",
+    manual: "docs/how-it-works.md#drift",
   },
   cancel: {
     what: "Unlock the Pulumi state after Pulumi was killed",
     description: ["This does not release the lock on the masters. For that lock, see the `lock` command."],
     options: { ...yesHelp, ...pulumiStackHelp },
     example: "--yes",
-    manual: "docs/how-to/recover-from-an-interrupted-run.md#pulumi-was-killed",
+    manual: "docs/stopped-run.md#pulumi-was-killed",
   },
   "stack history": {
     what: "List the stack's updates: who changed what, and when",
@@ -109,7 +109,7 @@ export const pulumiCommandHelp = {
     ],
     options: { "--json": "Print JSON instead of text.", ...pulumiStackHelp },
     example: "--stack prod",
-    manual: "docs/how-to/work-in-a-team.md#the-audit-record",
+    manual: "docs/teams.md#the-audit-record",
   },
   "stack output": {
     what: "Show the cluster, backups and retired hosts as of the last run",
@@ -132,14 +132,14 @@ export const pulumiCommandHelp = {
       retired: "When each host was retired. `report --json` has the steps and the reports.",
     },
     example: "etcd",
-    manual: "docs/reference/outputs.md",
+    manual: "docs/your-program.md#stack-outputs",
   },
   destroy: {
     what: "Stop managing the cluster, without changing any host",
     description: ["Removes the stack's resources from the Pulumi state. The cluster keeps running."],
     options: { ...yesHelp, ...pulumiStackHelp },
     example: "--stack prod",
-    manual: "docs/how-to/install.md#uninstall",
+    manual: "docs/install.md#uninstall",
   },
 } as const satisfies Record<string, CommandHelp>;
 
@@ -168,7 +168,7 @@ export const ownCommandHelp = {
       ...cwdHelp,
     },
     example: "--inventory /etc/ansible/hosts",
-    manual: "docs/how-to/install.md#create-a-project",
+    manual: "docs/install.md#create-a-project",
   },
   demo: {
     what: "Practise on a project with simulated hosts",
@@ -198,7 +198,7 @@ export const ownCommandHelp = {
     ],
     options: { ...pulumiStackHelp, ...cwdHelp },
     example: "--stack prod",
-    manual: "docs/how-to/install.md#work-from-a-checkout",
+    manual: "docs/install.md#work-from-a-checkout",
   },
   doctor: {
     what: "Find what is wrong, and whether each master can be retired",
@@ -215,7 +215,7 @@ export const ownCommandHelp = {
       1: "A problem must be fixed first, a run is unfinished, a retired master is back, or the cluster could not be checked. With --strict, something needs attention.",
     },
     example: "--html --output doctor.html",
-    manual: "docs/how-to/check-the-masters.md",
+    manual: "docs/outage.md",
   },
   plan: {
     what: "Write the plan as a document for review and approval",
@@ -234,7 +234,7 @@ export const ownCommandHelp = {
       ...cwdHelp,
     },
     example: "--html --output plan.html",
-    manual: "docs/how-to/work-in-a-team.md#get-a-plan-approved",
+    manual: "docs/teams.md#get-a-plan-approved",
   },
   report: {
     what: "List the manual steps that remain for retired hosts",
@@ -253,7 +253,7 @@ export const ownCommandHelp = {
       1: "Other steps remain, or a query failed.",
     },
     example: "master-3",
-    manual: "docs/how-to/finish-a-retirement.md",
+    manual: "docs/finish-a-retirement.md",
   },
   record: {
     what: "Show the audit record of the runs that changed something",
@@ -280,7 +280,7 @@ export const ownCommandHelp = {
       1: "The audit record was altered, differs from the hosts' system logs, or could not be read.",
     },
     example: "--html --output done.html",
-    manual: "docs/how-to/work-in-a-team.md#the-audit-record",
+    manual: "docs/teams.md#the-audit-record",
   },
   backup: {
     what: "Back up the masters and etcd, or list and check the backups",
@@ -307,7 +307,7 @@ export const ownCommandHelp = {
       1: "A step or the upload failed, or a host was not backed up. Everything that could be backed up is in the new set. A subcommand failed, or found a problem.",
     },
     example: "--stack prod --quiet",
-    manual: "docs/how-to/back-up-and-test-backups.md",
+    manual: "docs/back-up.md",
   },
   drill: {
     what: "Test a backup set by booting it on this machine",
@@ -329,7 +329,7 @@ export const ownCommandHelp = {
     },
     exitStatus: { 0: "The backup set booted.", 1: "The backup set did not boot, or the drill could not run." },
     example: "--html --output drill.html",
-    manual: "docs/how-to/back-up-and-test-backups.md",
+    manual: "docs/back-up.md",
   },
   restore: {
     what: "Restore a master's files from a backup",
@@ -352,7 +352,7 @@ export const ownCommandHelp = {
     repeatable: ["files"],
     required: ["host", "from"],
     example: "--host master-1.example.com --from master-1.tar.gz --skip-links --list",
-    manual: "docs/how-to/restore-a-cluster.md#restore-a-masters-files",
+    manual: "docs/restore-files.md#restore-a-masters-files",
   },
   recover: {
     what: "Bring etcd back after it has lost its quorum",
@@ -379,7 +379,7 @@ export const ownCommandHelp = {
       1: "The recovery was refused or declined, or one of its steps failed.",
     },
     example: "--from-member master-1.example.com --gone master-0.example.com --gone master-2.example.com",
-    manual: "docs/how-to/recover-etcd.md",
+    manual: "docs/outage.md#recover-etcd",
   },
   lock: {
     what: "Show who holds the lock on the masters, or clear a stale lock",
@@ -396,7 +396,7 @@ export const ownCommandHelp = {
       1: "A master could not be checked, or a lock was not cleared.",
     },
     example: "show",
-    manual: "docs/how-to/work-in-a-team.md#the-lock",
+    manual: "docs/teams.md#the-lock",
   },
 } as const satisfies Record<string, CommandHelp>;
 

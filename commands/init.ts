@@ -58,7 +58,7 @@ export async function initCommand(args: readonly string[]): Promise<number> {
     await createProject(options.stack, config, configText(setup));
     if (!setup.hosts.some(({ kind }) => kind === "loadBalancers"))
       console.log(
-        `The inventory has no hosts in [lb]. Unless the API's name resolves to the masters, add its load balancer to ${config}, or retirements are refused. ${manualLink("docs/how-to/use-another-load-balancer.md")}`,
+        `The inventory has no hosts in [lb]. Unless the API's name resolves to the masters, add its load balancer to ${config}, or retirements are refused. ${manualLink("docs/load-balancers.md#another-load-balancer")}`,
       );
     const warning = describeNoHostReached(setup, config);
     if (warning === undefined)

@@ -85,7 +85,7 @@ export function stackSettings(
         details: "PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION is set.",
         fix: missing.message,
       },
-      "docs/how-to/use-another-load-balancer.md#install-the-command-plugin",
+      "docs/load-balancers.md#install-the-command-plugin",
     );
   if (missing !== undefined) {
     const details = "A failed download changes nothing on the hosts.";

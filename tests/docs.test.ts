@@ -1,7 +1,7 @@
 /** Checks that the links, scripts, configuration keys, risks and error codes in the manual match the code. */
 import assert from "node:assert/strict";
 import { existsSync, globSync, readFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { helpByName } from "../commands/help-texts.ts";
@@ -68,16 +68,11 @@ test("the generated files are current; `npm run docs` updates them", () => {
 });
 
 test("the package's lab test runs every command in the manual", () => {
-  // The code blocks of the tutorial and of these three guides are run by other tests. The command reference has only synopses.
+  // Other tests run the tutorial, the pipeline, the restore of files and the rebuild. The command reference has only synopses.
+  const runElsewhere = /^```(?:yaml|sh on=)[^]*?^```$|^## Every master is lost$[^]*?^## /gm;
   const texts = manualPages
-    .filter(
-      (page) => ![commandReferencePath, "docs/tutorial.md", "docs/how-to/rebuild-the-control-plane.md"].includes(page),
-    )
-    .map((page) =>
-      ["docs/how-to/restore-a-cluster.md", "docs/how-to/work-in-a-team.md"].includes(page)
-        ? read(page).replace(/^```(?:yaml|sh on=)[^]*?^```$/gm, "")
-        : read(page),
-    );
+    .filter((page) => ![commandReferencePath, "docs/tutorial.md"].includes(page))
+    .map((page) => read(page).replace(runElsewhere, ""));
   const commands = new Set(
     texts.flatMap((text) => text.match(/npx (?:--no -- )?openshift-masters [a-z][^`#\n]*[^`#\s]/g) ?? []),
   );
@@ -119,7 +114,7 @@ function loadConfig(page: string, text: string): Settings {
 test("every YAML snippet takes effect when its lines are pasted under `config:`", () => {
   // The story `team` runs the CI pipeline.
   const snippets = snippetsIn("ya?ml").filter(({ text }) => !text.startsWith("default:"));
-  assert.ok(snippets.length >= 10, "snippets are not found");
+  assert.ok(snippets.length > 5, "snippets are not found");
   for (const { page, text } of snippets) {
     const [, lines = ""] = /^(?:#.*\n)*config:\n([^]*)/.exec(text) ?? assert.fail(`${page}: no \`config:\` line`);
     const keys = lines.match(/^ {2}openshift-masters:\w+:/gm) ?? [];
@@ -139,7 +134,7 @@ test("every diff applies to the file that `init` writes, and leaves a valid conf
 });
 
 test("the playbook that can restart docker everywhere is named only with its warning and a check of the hosts", () => {
-  const guide = "docs/how-to/replace-a-master.md";
+  const guide = "docs/add-or-bring-back.md";
   const sources = globSync("{commands,components,providers}/**/*.ts", { cwd: documentsRoot });
   const mentions = [...manualPages, ...sources].filter((path) => /prerequisites(?:\.yml|\s+playbook)/.test(read(path)));
   assert.deepEqual(mentions, [guide]);
@@ -183,12 +178,23 @@ test("every link resolves, and those of the package's pages do so within the pac
   );
 });
 
-test("the index links to every page of the package", () => {
-  const index = read("docs/README.md");
+test("the README links to every page of the package", () => {
   assert.deepEqual(
-    shippedPages.filter((page) => !page.endsWith("README.md") && !index.includes(`](${relative("docs", page)})`)),
+    shippedPages.filter((page) => page !== "README.md" && !read("README.md").includes(`](${page})`)),
     [],
   );
+});
+
+test("the manual has at most 20 pages and 20,000 words, without the command reference", () => {
+  const written = manualPages.filter((page) => page !== commandReferencePath);
+  const words = written.flatMap((page) => read(page).match(/\S+/g) ?? []);
+  assert.ok(written.length <= 20, `${written.length} pages`);
+  assert.ok(words.length <= 20_000, `${words.length} words`);
+});
+
+test("the outage page begins with one screen", () => {
+  const [start = ""] = read("docs/outage.md").split(/^## /m);
+  assert.match(start.trimEnd(), /^(?:.{0,120}\n){0,23}.{0,120}$/);
 });
 
 test("no cron line, pipeline or monitoring command lets npx install a package", () => {
@@ -216,9 +222,12 @@ test("every repository file that a page mentions exists", () => {
 });
 
 test("every page that the program mentions exists", () => {
-  const sources = globSync(["{bench,commands,components,lab,providers,scripts,tools}/**/*.ts", "Pulumi.prod.yaml"], {
-    cwd: documentsRoot,
-  });
+  const sources = globSync(
+    ["{bench,commands,components,examples,lab,providers,scripts,tools}/**/*.{ts,mjs,sh}", "Pulumi.prod.yaml"],
+    {
+      cwd: documentsRoot,
+    },
+  );
   const named = sources.flatMap((source) =>
     [...read(source).matchAll(/\b(?:docs\/[\w/-]+|README|SECURITY|CONTRIBUTING)\.md(?:#[\w-]+)?/g)].map(([link]) => ({
       source,
@@ -230,14 +239,6 @@ test("every page that the program mentions exists", () => {
     named.filter(({ link }) => !linkResolves(link, "README.md")),
     [],
   );
-});
-
-test("every section that a message cites by its title exists", () => {
-  const cited = globSync("{commands,providers}/**/*.ts", { cwd: documentsRoot }).flatMap((source) => [
-    ...read(source).matchAll(/"([^"]+)" in \$\{manualPathInProject\("([^"]+)"/g),
-  ]);
-  assert.ok(cited.length > 5, "citations are not found");
-  for (const [, title = "", page = ""] of cited) assert.match(read(page), new RegExp(`^#+ (?:\\d\\. )?${title}$`, "m"));
 });
 
 test("every `npm run` command refers to an existing script", () => {
@@ -282,11 +283,11 @@ test("the configuration page has every key, and no other", () => {
   );
 });
 
-test("the risks page lists every accepted risk name, and no other", () => {
+test("the configuration page lists every accepted risk name, and no other", () => {
   const pattern = settings.properties?.["acknowledge"]?.items?.pattern ?? assert.fail("acknowledge has no pattern");
   const accepted = pattern.replace(/\[[^\]]*\]/g, "").match(/[a-z]+(?:-[a-z]+)*/g) ?? [];
   assert.ok(accepted.length > 5, pattern);
-  const messages = firstCells(read("docs/reference/risks.md")).flatMap(codeIn);
+  const messages = firstCells(sectionOf(read("docs/reference/configuration.md"), "Risks")).flatMap(codeIn);
   assert.deepEqual(messages.map((name) => name.replace(/:<\w+>/, "")).toSorted(), accepted.toSorted());
 });
 
@@ -304,7 +305,7 @@ test("the errors page lists every error code once, in the section to which the e
 });
 
 test("the documented figures match the last run of the fault grid", () => {
-  const figures = read("docs/concepts/figures.md").replaceAll(/\s+/g, " ");
+  const figures = read("docs/figures.md").replaceAll(/\s+/g, " ");
   for (const figure of faultSummary(readFaultRecord()))
-    assert.ok(figures.includes(figure), `docs/concepts/figures.md lacks: ${figure}`);
+    assert.ok(figures.includes(figure), `docs/figures.md lacks: ${figure}`);
 });

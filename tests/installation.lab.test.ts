@@ -124,9 +124,10 @@ test("a preview gets as far with pnpm, when the package is the only dependency",
 });
 
 describe("a TypeScript project that pnpm installed", () => {
-  const documentedRisks = readFileSync(join(checkoutRoot, "docs/reference/risks.md"), "utf8").match(
-    /(?<=^\| \[?`)[^`]+/gm,
-  );
+  const documentedRisks = readFileSync(join(checkoutRoot, "docs/reference/configuration.md"), "utf8")
+    .split(/^## /m)
+    .find((section) => section.startsWith("Risks"))
+    ?.match(/(?<=^\| \[?`)[^`]+/gm);
   /** An expected error that does not occur is an error too, so this fails to compile if a type is `any`. */
   const consumer = `import type * as pulumi from "@pulumi/pulumi";
 import { ControlPlane, type ControlPlaneSettings, type EtcdSnapshot, type Risk } from "openshift-masters";

@@ -13,7 +13,7 @@ import { FakeShellHost } from "./support/fake-host.ts";
 const root = join(import.meta.dirname, "..");
 
 describe("the manual's blocks, pasted into root's shell", () => {
-  const blocks = blocksOf(join(root, "docs/how-to/restore-a-cluster.md"));
+  const blocks = blocksOf(join(root, "docs/restore-files.md"));
   let host: FakeShellHost;
   beforeEach(() => (host = new FakeShellHost()));
   afterEach(() => host.remove());

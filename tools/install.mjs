@@ -47,7 +47,7 @@ async function install() {
   if (glibc !== undefined && !isAtLeast(glibc, [2, 28]))
     throw new Missing(
       `A checkout needs glibc 2.28 or later, but this machine has ${glibc}, as RHEL 7 does. Run \`npm pack\` on a newer ` +
-        "machine, and install that tarball here. See docs/how-to/install.md.",
+        "machine, and install that tarball here. See docs/install.md.",
     );
   say("installing the npm packages");
   rmSync(marker, { force: true }); // Removed first, so that an interrupted install never looks complete.

@@ -99,9 +99,7 @@ function restoreState(stack: LocalStack): string {
   if (parseFile(stack.state)) return "A run has just written it again.";
   const good = lastGoodCopy(stack);
   if (good === undefined)
-    throw new Error(
-      `No good copy exists. ${manualLink("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-lost")}`,
-    );
+    throw new Error(`No good copy exists. ${manualLink("docs/stopped-run.md#the-state-is-lost")}`);
   const [kept, time] = [`${stack.state}.damaged-${Date.now()}`, new Date(writtenAt(good)).toISOString()];
   linkOrCopy(stack.state, kept);
   linkOrCopy(good, stack.state);

@@ -126,7 +126,7 @@ export type Problem = z.infer<typeof problemSchema>;
 export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
 
-const manualByCode = { ...manualLocationByCode, "run-unfinished": "docs/how-to/recover-from-an-interrupted-run.md" };
+const manualByCode = { ...manualLocationByCode, "run-unfinished": "docs/stopped-run.md" };
 
 /** These codes say only that a part of a master fails, so that part is not listed as a result too. */
 const plainFaultCodes: readonly Finding["code"][] = [...healthComponents, "api-not-ready", "not-checked"];
@@ -149,9 +149,7 @@ export const listProblems = (findings: readonly Finding[], change: Change): Prob
       details: linesOfParagraphs(details),
       fix: first.code === "member-undeclared" ? undeclaredMemberAdvice() : linesOfParagraphs(fix),
       affects: healthComponents.filter((each) => effects.some((effect) => componentOf(effect) === each)),
-      manual: isPlainFault
-        ? "docs/how-to/check-the-masters.md#degraded-masters"
-        : manualByCode[first.code as RefusalCode],
+      manual: isPlainFault ? "docs/outage.md#read-doctors-result" : manualByCode[first.code as RefusalCode],
     };
   });
 

@@ -140,7 +140,7 @@ function firstProblemParagraphs(diagnosis: Diagnosis): string[] {
   // `doctor` may not have read the state, but an adoption leaves a backup.
   const adoption =
     host.backup === undefined
-      ? ` If the cluster is not adopted yet, first see ${manualPathInProject("docs/how-to/retire-a-sick-master.md")}`
+      ? ` If the cluster is not adopted yet, first see ${manualPathInProject("docs/retire.md#retire-a-sick-master")}`
       : "";
   return [
     ...paragraphsOf(problem),

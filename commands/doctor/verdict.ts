@@ -41,7 +41,7 @@ export function verdictOf(diagnosis: Diagnosis): { summary: string; next?: strin
   if (hasOneMaster(diagnosis))
     return {
       summary: "The only master is healthy, but the cluster has no redundancy.",
-      next: `Keep your backups current, and add masters when you can. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,
+      next: `Keep your backups current, and add masters when you can. See ${manualPathInProject("docs/add-or-bring-back.md#replace-a-lost-master")}`,
     };
   if (masters.length > 0 && masters.every(({ answer }) => answer === "no"))
     return { summary: "The masters are ready, but none can be retired now.", next: "See the reasons below." };

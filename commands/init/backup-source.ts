@@ -118,6 +118,6 @@ export async function findSavedProject({ source, identity, set }: BackupChoice, 
   throw new Refusal("no-backup", {
     summary: `${source} has no backup set${set === undefined ? "" : ` named "${escapeControls(set)}"`} with a readable copy of its project.`,
     details: "The sets of older releases have none, but they still restore a cluster.",
-    fix: `Check the path. For older sets, see "Special cases" in ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
+    fix: `Check the path. For older sets, see ${manualPathInProject("docs/outage.md#special-cases")}.`,
   });
 }

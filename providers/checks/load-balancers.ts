@@ -78,7 +78,7 @@ function refuseUnreachableBalancer(name: string, facts: Unreachable, world: Worl
         ? `- Make sure that its clients, including the nodes, reach the API through ${others.join(" or ")}.`
         : "- No other load balancer works, and the nodes need one to reach the API. Set up a new one, point the cluster's API name or virtual IP to it, and add its entry.",
       `- Delete the entry of ${name} from \`openshift-masters:loadBalancers\`. To retire a master, you will then be asked to accept the risk \`${risk}\`.`,
-      `- Keep clients away from ${name} until its pools are updated. See "A load balancer is dead" in ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md")}.`,
+      `- Keep clients away from ${name} until its pools are updated. See ${manualPathInProject("docs/stopped-run.md#a-load-balancer-is-dead")}.`,
     ],
   };
   const remedies = ["repair", others.length > 0 ? "delete-balancer" : { do: "manual" as const }] as const;
@@ -135,7 +135,7 @@ function checkLoadBalancer(
       details: `The systemd unit runs ${escapeControls(facts.program)}. This program can only manage a haproxy that the unit runs directly.`,
       fix: [
         `If another unit runs haproxy directly, set \`service\` to that unit in \`openshift-masters:loadBalancers.${name}\`.`,
-        `If haproxy runs in a container, use \`kind: command\` in that entry. You then provide the commands that add and remove a master. See ${manualPathInProject("docs/how-to/use-another-load-balancer.md")}.`,
+        `If haproxy runs in a container, use \`kind: command\` in that entry. You then provide the commands that add and remove a master. See ${manualPathInProject("docs/load-balancers.md#another-load-balancer")}.`,
       ],
     });
   if (facts.config.files.length === 0)

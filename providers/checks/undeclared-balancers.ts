@@ -94,7 +94,7 @@ export function checkUndeclaredBalancers(
         summary: `The load balancer ${name} is not in the stack configuration.`,
         details: [evidence, "This change would stop or restart API servers while they get its requests."],
         fix: [
-          `Add it to \`openshift-masters:loadBalancers\`. A haproxy host needs only its \`address\`. For any other kind, see ${manualPathInProject("docs/how-to/use-another-load-balancer.md")}`,
+          `Add it to \`openshift-masters:loadBalancers\`. A haproxy host needs only its \`address\`. For any other kind, see ${manualPathInProject("docs/load-balancers.md#another-load-balancer")}`,
           `Alternatively, ${manualStep(name)}, and acknowledge \`${risk}\`.`,
         ],
       };

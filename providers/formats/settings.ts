@@ -182,7 +182,7 @@ const riskForms = [
 
 type WithSubject<Form> = Form extends `${infer Kind}:${string}` ? `${Kind}:${string}` : Form;
 
-/** An item of `acknowledge`. See docs/reference/risks.md. */
+/** An item of `acknowledge`. See docs/reference/configuration.md#risks. */
 export type Risk = WithSubject<(typeof riskForms)[number]>;
 
 const riskPattern = riskForms

@@ -10,13 +10,7 @@ import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 const isNotSource = /^docs\/|^tests\/(?:grid\/faults|results)\.json(?:\.part)?$|^(?!tests\/).*\.md$/;
 
 /** The tests that need the lab run the code blocks of these pages, so those blocks count as source. */
-const executedPages = [
-  "rebuild-the-control-plane",
-  "recover-from-an-interrupted-run",
-  "restore-a-cluster",
-  "use-in-your-program",
-  "work-in-a-team",
-].map((name) => `docs/how-to/${name}.md`);
+const executedPages = ["outage", "restore-files", "teams", "tutorial", "your-program"].map((name) => `docs/${name}.md`);
 
 /** Lists the files that git tracks or would track, relative to the checkout. */
 export const checkoutFiles = (checkout = codeFolder): string[] =>

@@ -84,7 +84,7 @@ describe("a systemd unit that does not run haproxy is refused", () => {
       assert.deepEqual(resultFor(lb({ program })).refusals, [
         `The service haproxy on the load balancer ${lb0} does not run haproxy directly. The systemd unit runs ${program}. This program can only manage a haproxy that the unit runs directly. ` +
           `If another unit runs haproxy directly, set \`service\` to that unit in \`openshift-masters:loadBalancers.${lb0}\`. ` +
-          "If haproxy runs in a container, use `kind: command` in that entry. You then provide the commands that add and remove a master. See docs/how-to/use-another-load-balancer.md.",
+          "If haproxy runs in a container, use `kind: command` in that entry. You then provide the commands that add and remove a master. See docs/load-balancers.md#another-load-balancer.",
       ]),
     );
   for (const program of ["haproxy", "/usr/sbin/haproxy", "/opt/rh/rh-haproxy18/root/usr/sbin/haproxy"])

@@ -73,8 +73,8 @@ it("the preview shows the hosts, file and line, but never the text", () => {
   assert.doesNotMatch(notes.join("\n"), /LABCANARY/);
 });
 
-it("the etcd rebuild in docs/how-to/restore-a-cluster.md does not execute a comment that lacks its #", async () => {
-  const page = readFileSync(new URL("../../docs/how-to/restore-a-cluster.md", import.meta.url), "utf8");
+it("the etcd rebuild in docs/restore-files.md does not execute a comment that lacks its #", async () => {
+  const page = readFileSync(new URL("../../docs/restore-files.md", import.meta.url), "utf8");
   const reader = /^etcd_conf\(\).*/m.exec(page)?.[0].replace("/etc/etcd/", '"$HERE"/') ?? assert.fail();
   host.fake("restart", "echo restarted");
   host.file("etcd.conf", 'restart after a change\nA=1\r\nNote: don\'t (ever)\nexport B="x y" # z\n');

@@ -77,7 +77,7 @@ for (const words of ["up -yf", "preview", "plan", "refresh -yf", "destroy --prev
   });
 
 test("plain Pulumi tries to download the unused plugin, unless the guide's variable is set", async () => {
-  const guide = readFileSync(join(programRoot, "docs/how-to/install.md"), "utf8");
+  const guide = readFileSync(join(programRoot, "docs/install.md"), "utf8");
   const [, name = "", value] = /export (PULUMI_\w+)=(\w+)/.exec(guide) ?? [];
   const preview = async (more: NodeJS.ProcessEnv): Promise<void> => {
     const plain = { PATH: installed.env["PATH"], PULUMI_SKIP_UPDATE_CHECK: "1" };

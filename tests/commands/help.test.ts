@@ -42,8 +42,8 @@ test("each command accepts the arguments of its example", () => {
 
 test("[slow] a refusal links to the command's page for a usage error, and otherwise to the page about its reason", () => {
   for (const [words, end] of [
-    [["lock", "open"], `  See ${join(codeFolder, "docs/how-to/work-in-a-team.md#the-lock")}`],
-    [["up", "--approved"], `  See ${join(codeFolder, "docs/how-to/retire-a-master.md")}`],
+    [["lock", "open"], `  See ${join(codeFolder, "docs/teams.md#the-lock")}`],
+    [["up", "--approved"], `  See ${join(codeFolder, "docs/retire.md")}`],
     [
       ["lock", "show", "--config-file", join(codeFolder, "package.json")],
       `  See ${join(codeFolder, "docs/reference/configuration.md")}`,

@@ -63,7 +63,7 @@ it("[slow] refuses before registering anything if Pulumi may not download the pl
     );
     assert.match(
       error.message,
-      /plugin install resource command [^]*\n {2}See \/.*\/docs\/how-to\/use-another-load-balancer\.md#install-the-command-plugin$/,
+      /plugin install resource command [^]*\n {2}See \/.*\/docs\/load-balancers\.md#install-the-command-plugin$/,
     );
     assert.doesNotMatch(error.message, /hunter2/);
     return true;

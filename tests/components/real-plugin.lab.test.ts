@@ -43,7 +43,7 @@ test(
   {
     skip:
       findCommandPlugin(process.env) === undefined &&
-      "pulumi's plugin command is not installed here; docs/how-to/use-another-load-balancer.md says how",
+      "pulumi's plugin command is not installed here; docs/load-balancers.md#install-the-command-plugin says how",
   },
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), "real-plugin-"));

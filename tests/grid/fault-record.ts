@@ -1,6 +1,6 @@
 /**
  * tests/grid/faults.json records the faults that `npm run test:all` injected, and how each operation recovered.
- * docs/concepts/figures.md summarizes it.
+ * docs/figures.md summarizes it.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -52,7 +52,7 @@ export function saveOperationRecord(operation: string, record: OperationRecord):
   writeFileSync(recordFile, `${JSON.stringify({ ...readFaultRecord(), [operation]: record }, null, 1)}\n`);
 }
 
-/** Formats the figures as they appear in docs/concepts/figures.md. */
+/** Formats the figures as they appear in docs/figures.md. */
 export function faultSummary(record: FaultRecord): string[] {
   const operations = Object.values(record);
   const times = operations.flatMap(({ faults }) => faults.map(({ recovery }) => recovery));

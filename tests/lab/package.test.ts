@@ -66,11 +66,7 @@ test("the manual's commands work in the installed package, and retire a master",
     const [, link] = /Error code: below-three-masters\n +See (\S+)\n/.exec(refusal) ?? [];
     assert.equal(link, `${installed}/docs/reference/errors.md#etcd`, refusal);
     assert.match(readFileSync(join(installed, "docs/reference/errors.md"), "utf8"), /^## etcd$/m);
-    assert.ok(
-      (await typed("npx openshift-masters drill --help")).endsWith(
-        ` ${installed}/docs/how-to/back-up-and-test-backups.md\n`,
-      ),
-    );
+    assert.ok((await typed("npx openshift-masters drill --help")).endsWith(` ${installed}/docs/back-up.md\n`));
     await typed(`test -x ${installed}/examples/f5.sh && test -x ${installed}/examples/aws.sh`);
   });
 
@@ -144,8 +140,7 @@ test("the manual's commands work in the installed package, and retire a master",
   });
 
   await story.test("the masters as the manual's program sets them, instead of the configuration", async () => {
-    const program =
-      /```js\n(.*?)```/s.exec(readPage("docs/how-to/use-in-your-program.md"))?.[1] ?? assert.fail("no program there");
+    const program = /```js\n(.*?)```/s.exec(readPage("docs/your-program.md"))?.[1] ?? assert.fail("no program there");
     writeFileSync(join(where, "index.js"), program);
     const { config: keys } = parse(whole) as { config: Record<string, unknown> };
     delete keys["openshift-masters:masters"];

@@ -19,7 +19,7 @@ import { removeOneHost } from "../../lab/hosts.ts";
 import { newMachineFor } from "../../lab/new-machine.ts";
 
 const lostMasters = ["master-0", "master-1", "master-2"];
-const page = readFileSync(join(checkoutRoot, "docs/how-to/rebuild-the-control-plane.md"), "utf8");
+const [, page = ""] = readFileSync(join(checkoutRoot, "docs/outage.md"), "utf8").split("\n## Every master is lost\n");
 const [init = "", survey = "", recover = "", up = "", backup = "", ...more] = page.match(/(?<=^ +)npx .*/gm) ?? [];
 assert.deepEqual(more, []);
 

@@ -1,4 +1,4 @@
-/** Destroys etcd's data on every master, then runs the commands of docs/how-to/restore-a-cluster.md verbatim. */
+/** Destroys etcd's data on every master, then runs the commands of docs/restore-files.md verbatim. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,7 +13,7 @@ import { type PulumiRun, TestStack, labEtcdctl, eventually, runScriptOn } from "
 const etcdMasters = ["master-0", "master-1", "master-2", "master-3"];
 const others = etcdMasters.slice(1);
 const documentFolder = join(stackFiles.config, "..", "restore-document");
-const blocks = blocksOf(join(import.meta.dirname, "..", "..", "docs/how-to/restore-a-cluster.md"));
+const blocks = blocksOf(join(import.meta.dirname, "..", "..", "docs/restore-files.md"));
 let stack: TestStack;
 let revision: string;
 let count: string;
@@ -106,8 +106,8 @@ const blockHosts: Record<string, readonly string[]> = {
 async function runBlock(block: DocumentBlock, more?: Record<string, string>): Promise<void> {
   const check = (place: string, ran: PulumiRun) => {
     const lacks = missingLine(block, ran.output);
-    const message = `docs/how-to/restore-a-cluster.md:${block.line} on ${place} (exit ${ran.code}): ${ran.output}`;
-    console.log(`docs/how-to/restore-a-cluster.md:${block.line} on ${place}: ${ran.took.toFixed(1)} s`);
+    const message = `docs/restore-files.md:${block.line} on ${place} (exit ${ran.code}): ${ran.output}`;
+    console.log(`docs/restore-files.md:${block.line} on ${place}: ${ran.took.toFixed(1)} s`);
     assert.equal(lacks, undefined, message);
     assert.doesNotMatch(ran.output, /NOT (YET|WRITTEN)|not found|syntax error/, message);
   };
@@ -117,7 +117,7 @@ async function runBlock(block: DocumentBlock, more?: Record<string, string>): Pr
   }
   const env = ["etcd", "v2"].includes(block.part) ? ". /root/etcd-rebuild/env\n" : "";
   const hosts = blockHosts[block.on] ?? [];
-  assert.ok(hosts.length > 0, `docs/how-to/restore-a-cluster.md:${block.line}: where is ${block.on}?`);
+  assert.ok(hosts.length > 0, `docs/restore-files.md:${block.line}: where is ${block.on}?`);
   const single = async (host: string) =>
     check(host, await runScriptOn(host, `sh -s <<'PASTED'\n${host === "node-0" ? "" : env}${block.text}PASTED\n`));
   // The document says when the hosts must be handled one after the other.

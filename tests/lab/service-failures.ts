@@ -1,4 +1,4 @@
-/** Checks the failures that pods may see through the `kubernetes` Service in a retirement (see docs/concepts/limits.md). */
+/** Checks the failures that pods may see through the `kubernetes` Service in a retirement (see docs/guarantees.md). */
 import assert from "node:assert/strict";
 import type { ServiceLoadResult } from "../../lab/service-load.ts";
 

@@ -32,7 +32,7 @@ let env: CommandEnvironment;
 
 /** The pipeline definition from the manual. */
 const pipeline = parse(
-  /```yaml\n(default:.*?)```/s.exec(readFileSync(join(checkoutRoot, "docs/how-to/work-in-a-team.md"), "utf8"))?.[1] ??
+  /```yaml\n(default:.*?)```/s.exec(readFileSync(join(checkoutRoot, "docs/teams.md"), "utf8"))?.[1] ??
     assert.fail("no pipeline"),
 ) as Record<"default" | "plan" | "up", { before_script?: string[]; script?: string[] }>;
 

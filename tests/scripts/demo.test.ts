@@ -32,7 +32,7 @@ suite("extracting the program's messages", () => {
     const page = extractMessages(captured("refused"));
     assert.match(page, /^ {4}The change was refused\. [^]*Error 1 of 2: [^]*Error 2 of 2: /);
     assert.ok(page.includes("\n      openshift-masters:acknowledge: [below-three-masters, even-members]\n"));
-    assert.ok(page.endsWith("\n    See /srv/master/docs/reference/risks.md"));
+    assert.ok(page.endsWith("\n    See /srv/master/docs/reference/configuration.md#risks"));
   });
 
   test("keeps the failed step, the cluster's state and the next action after a failure", () => {

@@ -9,7 +9,7 @@ import { checkRelease } from "../../scripts/testing/release-check.ts";
 import { TestResults, rhel7Parts } from "../../scripts/testing/results.ts";
 import { goldenScriptsFolder } from "../../scripts/testing/source-tree.ts";
 
-const guide = "docs/how-to/restore-a-cluster.md";
+const guide = "docs/restore-files.md";
 const [passes, fails] = [() => Promise.resolve(true), () => Promise.resolve(false)];
 
 const manifest = (version: string): string => JSON.stringify({ name: "openshift-masters", version }, null, 2);

@@ -52,7 +52,7 @@ function loseAndAcknowledge(stack: Stack, name: string): Stack {
   );
 }
 
-/** Replaces a machine as described in docs/how-to/replace-a-master.md, and takes a new backup a week later. */
+/** Replaces a machine as described in docs/add-or-bring-back.md#replace-a-lost-master, and takes a new backup a week later. */
 async function replaceMachine(stack: Stack, name: string, acknowledgement: "removed" | "left in"): Promise<void> {
   await quickUp(loseAndAcknowledge(stack, name));
   if (acknowledgement === "removed") stack.config.acknowledge.pop();

@@ -120,7 +120,7 @@ export function etcdDownRefusal(
     `If an unfinished retirement stopped that member, \`${pulumiCli("up")}\` plans to start it again, provided that this is known to help.`,
     ...commands.flatMap(([host, command]) => [`To start the member yourself, run this on ${host}:`, verbatim(command)]),
     `If the quorum cannot be brought back, run \`${cliCommand("recover")}\`.`,
-    `See "etcd lost its quorum" in ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md")}.`,
+    `See ${manualPathInProject("docs/stopped-run.md#etcd-lost-its-quorum")}.`,
   ];
   const remedies = commands.map(([host, command]) => ({ do: "run", host, command }) as const);
   return new Refusal("etcd-down", { ...problem, fix }, { remedies: [...remedies, { do: "manual" }] });

@@ -55,7 +55,7 @@ export const describeSource = (source: RecoveryRequest["source"]): string =>
 export const replacedDataSuffix = (set: string, after: string | undefined): string =>
   `.before-recovery-${set}-after-${after ?? "none"}`;
 
-const goingBack = `To use it, see "What is kept" in ${manualPathInProject("docs/concepts/recovery.md")}.`;
+const goingBack = `To use it, see ${manualPathInProject("docs/outage.md#what-is-kept")}.`;
 
 export function listCopies(survey: RecoverySurvey): DataCopy[] {
   const hosts = Object.entries(survivingHosts(survey.world));
@@ -187,7 +187,7 @@ function otherCopy(
   const { revision, clusterId, bytes } = data;
   if (snapshotPathPattern.test(path)) {
     const set = parseBackupSetId(path);
-    const manually = `"Restore etcd" in ${manualPathInProject("docs/how-to/restore-a-cluster.md")}`;
+    const manually = manualPathInProject("docs/restore-files.md#restore-etcd");
     const copying = set && `copy the set ${set} from the machine that took it to \`backup.archive\`, or `;
     return { ...copy, revision, howToUse: `To use it, ${copying}follow ${manually}.` };
   }

@@ -128,7 +128,7 @@ const describeForeignSets = (location: string, sets: readonly string[]): string 
   explanationText({
     summary: `${location} has backup sets of another cluster: ${truncatedList(sets, 3)}.`,
     details: "They contain that cluster's keys, and never expire here.",
-    fix: `If a copy of this stack uploads them, delete \`backup.remoteId\` from the copy. Otherwise see "Another cluster's sets in the bucket" in ${manualPathInProject("docs/how-to/keep-backups-off-site.md")}.`,
+    fix: `If a copy of this stack uploads them, delete \`backup.remoteId\` from the copy. Otherwise see ${manualPathInProject("docs/back-up.md#another-clusters-sets")}.`,
   });
 
 async function withLabels(set: BackupSet, catalogue: Catalogue): Promise<OffSiteSet<LabelledBackup>> {

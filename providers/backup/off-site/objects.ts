@@ -1,6 +1,6 @@
 /**
  * Names the objects on the remote, and finds the sets in a listing. No object is ever changed, and the names carry what
- * has to be known without the secret key. docs/reference/backups.md describes the layout.
+ * has to be known without the secret key. CONTRIBUTING.md describes the layout.
  */
 import type { KeyObject } from "node:crypto";
 import { groupBy, splitIntoChunks } from "../../formats/collections.ts";

@@ -19,12 +19,12 @@ export function actionsOnHost(host: FormerHost): FollowUpAction[] {
   const retired = [name];
   if (state.is === "unfinished") return [finishRetirementAction(name)];
   if (state.is === "foreign") {
-    const advice = `${name} may be in service in another cluster. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#a-host-may-belong-to-another-cluster")}.`;
+    const advice = `${name} may be in service in another cluster. See ${manualPathInProject("docs/finish-a-retirement.md#a-host-may-belong-to-another-cluster")}.`;
     return [newAction("check-again", "Do not wipe or clean the host", { retired, details: [advice] })];
   }
   if (state.is === "rejoined") {
     const details = [
-      `${name} was retired, but it is ${state.as} again. To keep it, add it to the stack configuration. Otherwise, see ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
+      `${name} was retired, but it is ${state.as} again. To keep it, add it to the stack configuration. Otherwise, see ${manualPathInProject("docs/finish-a-retirement.md")}.`,
     ];
     return [
       newAction("finish-retirement", "Find out why a retired host is in the cluster again", { retired, details }),
@@ -113,7 +113,7 @@ function credentialActions(host: FormerHost, facts: CredentialFacts, keepReason?
           ...scope,
           details: [
             ...summariesByKind,
-            `If somebody may have copied these credentials, also rotate them. See ${manualPathInProject("docs/how-to/rotate-credentials.md")}.`,
+            `If somebody may have copied these credentials, also rotate them. See ${manualPathInProject("docs/rotate-credentials.md")}.`,
           ],
           commands: shredCommands(filesToDestroy),
         })
@@ -121,7 +121,7 @@ function credentialActions(host: FormerHost, facts: CredentialFacts, keepReason?
           ...scope,
           details: [
             `It is not safe to destroy the credentials on ${name}. Cause: ${escapeAsOneLine(keepReason)}`,
-            `Fix the cause and run this report again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
+            `Fix the cause and run this report again. See ${manualPathInProject("docs/finish-a-retirement.md")}.`,
           ],
         });
   const reviewAction = newAction(
@@ -160,7 +160,7 @@ function wipeActions(host: FormerHost): FollowUpAction[] {
   const pastDependents = (removal.dependents ?? []).filter(
     (line) => !dataDescriptions.some((relation) => line.endsWith(relation)),
   );
-  const rotateAdvice = `If somebody else may have access to the disk of ${name}, rotate the credentials that were on it. See ${manualPathInProject("docs/how-to/rotate-credentials.md")}.`;
+  const rotateAdvice = `If somebody else may have access to the disk of ${name}, rotate the credentials that were on it. See ${manualPathInProject("docs/rotate-credentials.md")}.`;
   const details = [
     ...(host.auditLogs === undefined ? auditLogWarning(name, host.auditLogPaths) : []),
     ...(filesToWipe.length === 0
@@ -174,7 +174,7 @@ function wipeActions(host: FormerHost): FollowUpAction[] {
     ),
     ...(state.is === "off" && retiredRole === "master"
       ? [
-          `${name} is unreachable, and probably powered off. Disconnect the host from the cluster's network before you power it on. If the host was already unreachable when it was retired, its control plane starts again at boot. See ${manualPathInProject("docs/how-to/finish-a-retirement.md")}.`,
+          `${name} is unreachable, and probably powered off. Disconnect the host from the cluster's network before you power it on. If the host was already unreachable when it was retired, its control plane starts again at boot. See ${manualPathInProject("docs/finish-a-retirement.md")}.`,
         ]
       : []),
     ...(state.is === "checked" ? [] : [rotateAdvice]),

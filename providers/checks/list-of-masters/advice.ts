@@ -16,7 +16,7 @@ export const addMasterEntryAdvice = (name: string, address: string): string[] =>
   hostEntryYaml(name, address),
 ];
 
-const scaleUpSteps = `from \`openshift-masters:masters\`, set the host up as a new master with openshift-ansible, and then add the entry again. See ${manualPathInProject("docs/how-to/replace-a-master.md#use-the-playbooks")}.`;
+const scaleUpSteps = `from \`openshift-masters:masters\`, set the host up as a new master with openshift-ansible, and then add the entry again. See ${manualPathInProject("docs/add-or-bring-back.md#use-the-playbooks")}.`;
 
 /** Explains how to reinstall a master that cannot be restored. */
 export const scaleUpAdvice = (name: string): string => `Delete the entry of ${name} ${scaleUpSteps}`;

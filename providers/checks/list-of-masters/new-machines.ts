@@ -49,7 +49,7 @@ export function refuseUnconfirmedId(name: string, address: string, { identity }:
       ],
       fix: [
         `${checkMachineAdvice(`the machine that you installed as the new ${name}`, identity)}, acknowledge \`${risk}\`.`,
-        `See ${manualPathInProject(`docs/how-to/${isNew ? "move" : "replace"}-a-master.md`)}.`,
+        `See ${manualPathInProject("docs/add-or-bring-back.md")}.`,
       ],
     },
     { about: name, risks: [risk] },

@@ -272,5 +272,5 @@ function* notesOnHost({ name, peer, peerFacts }: HostAndPeer, world: World, chan
     yield `No Node labels were saved for ${name}, so its Node will only get the labels that its kubelet sets. Add any other labels after the run.`;
   for (const [balancer, { kind }] of Object.entries(change.settings.loadBalancers))
     if (kind === "command")
-      yield `Make sure that the load balancer ${balancer} has a health check. This run adds ${name} to ${balancer} before the API server is running. ${name} must get no traffic until its API server is ready. See ${manualPathInProject("docs/how-to/restore-a-master.md")}.`;
+      yield `Make sure that the load balancer ${balancer} has a health check. This run adds ${name} to ${balancer} before the API server is running. ${name} must get no traffic until its API server is ready. See ${manualPathInProject("docs/add-or-bring-back.md#restore-a-retired-master")}.`;
 }

@@ -111,7 +111,7 @@ const unknownMaster = (host: UndeclaredHost): Explanation => ({
   fix: [
     `To keep it, add it to \`openshift-masters:masters\`. The master appears in ${describeSightings(host.sightings)}.`,
     `Do not add it if someone has begun to retire it with another copy of the Pulumi state. An apiserver.yaml in ${masterPaths.disabled} on the host is a sign of that.`,
-    `To finish such a retirement, clear your own Pulumi state with \`${pulumiCli("destroy")}\`. That command changes no host. Then run \`${pulumiCli("up")}\`. See ${manualPathInProject("docs/how-to/recover-from-an-interrupted-run.md#the-state-is-old")}`,
+    `To finish such a retirement, clear your own Pulumi state with \`${pulumiCli("destroy")}\`. That command changes no host. Then run \`${pulumiCli("up")}\`. See ${manualPathInProject("docs/stopped-run.md#the-state-is-old")}`,
   ],
 });
 
@@ -137,7 +137,7 @@ function reappearance(undeclared: UndeclaredHost, name: string, address: string)
         "If you reinstalled it as a master, add it to `openshift-masters:masters`. Otherwise, the retired machine has been started again, and runs an API server with an outdated configuration. Take the machine out of service in three steps.",
         `(1) On ${name}, move apiserver.yaml, controller.yaml and etcd.yaml out of ${masterPaths.pods}. Wait until these three pods have closed their ports.`,
         `(2) Run \`systemctl disable --now\` for ${nodeServiceUnits.join(" or ")}.`,
-        `(3) Run \`oc delete node ${quote(name)}\`. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
+        `(3) Run \`oc delete node ${quote(name)}\`. See ${manualPathInProject("docs/finish-a-retirement.md#start-a-retired-host")}`,
       ]
     : "If it is a master again, add it to `openshift-masters:masters`. Otherwise, remove these references manually.";
   return { summary, fix };

@@ -225,6 +225,6 @@ function manualUndoSteps(
     "If the node ran a router, restore the node's haproxy server lines and the router's replica count.",
   ];
   return [
-    `The retirement of ${name} is cancelled, but you must undo its completed steps manually. ${undoSteps.join(" ")} See ${manualPathInProject("docs/how-to/retire-nodes.md")}.`,
+    `The retirement of ${name} is cancelled, but you must undo its completed steps manually. ${undoSteps.join(" ")} See ${manualPathInProject("docs/retire.md#undo-a-node-retirement")}.`,
   ];
 }

@@ -228,7 +228,8 @@ export function stepsAfterRecovery(survey: RecoverySurvey, scope: RecoveryScope)
     ifAny(paused, (list) => `Repair ${list}. Remove \`etcd: false\` from one entry at a time, and run ${up}.`),
     ifAny(
       retired.filter(isMaster),
-      (list) => `Replace ${list}, one at a time. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`,
+      (list) =>
+        `Replace ${list}, one at a time. See ${manualPathInProject("docs/add-or-bring-back.md#replace-a-lost-master")}`,
     ),
     ifAny(
       retired.filter((name) => name in change.settings.etcd.hosts),

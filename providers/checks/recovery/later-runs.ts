@@ -87,7 +87,7 @@ export function refuseLostControlPlane({ hosts }: Pick<World, "hosts">, { master
   return [
     new Refusal("machine-empty", {
       summary: "Every master is an empty machine.",
-      fix: `If their addresses are correct, rebuild them with \`${cliCommand("recover")}\`. See ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
+      fix: `If their addresses are correct, rebuild them with \`${cliCommand("recover")}\`. See ${manualPathInProject("docs/outage.md#every-master-is-lost")}.`,
     }),
   ];
 }

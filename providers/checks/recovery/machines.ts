@@ -86,7 +86,7 @@ function* refuseExpiredCertificates(world: World, { members }: RecoveryRecord): 
     fix: [
       "If you have newer archives, copy them to `backup.archive`. Otherwise, set the clock back on every master and etcd host:",
       verbatim(`timedatectl set-ntp false && date --set @${dayBefore}`),
-      `Then recover, and renew the certificates within a day. See "Expired certificates" in ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
+      `Then recover, and renew the certificates within a day. See ${manualPathInProject("docs/outage.md#expired-certificates")}.`,
     ],
   });
 }

@@ -210,10 +210,7 @@ function* refuseSource(survey: RecoverySurvey, { buildFrom, record, copy }: Reco
     yield new Refusal("recovery-other-cluster", {
       summary: `Backup set ${set.name} does not have the etcd CA of this cluster.`,
       details: `It is from another cluster, is older than the CA, or lacks its archives of ${masterPaths.etcdFolder}.`,
-      fix: [
-        fix,
-        `If you are sure of the snapshot, see "Restore etcd" in ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
-      ],
+      fix: [fix, `If you are sure of the snapshot, see ${manualPathInProject("docs/restore-files.md#restore-etcd")}.`],
     });
 }
 
@@ -221,7 +218,7 @@ export const noHostRefusal = (what: string): Refusal =>
   new Refusal("recovery-no-host", {
     summary: `No surviving host has ${what} enabled.`,
     details: "A recovery starts only what it has stopped itself.",
-    fix: `If you stopped it, move its manifest back to ${masterPaths.pods}, or enable its service. If all such hosts are lost, reinstall at least one of those masters, and see ${manualPathInProject("docs/how-to/rebuild-the-control-plane.md")}.`,
+    fix: `If you stopped it, move its manifest back to ${masterPaths.pods}, or enable its service. If all such hosts are lost, reinstall at least one of those masters, and see ${manualPathInProject("docs/outage.md#every-master-is-lost")}.`,
   });
 
 function* refuseWithoutHosts({ world }: RecoverySurvey, { record }: RecoveryScope) {

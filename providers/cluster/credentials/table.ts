@@ -1,8 +1,8 @@
-/** The list of credentials that remain on a retired master. A test checks that docs/how-to/rotate-credentials.md has the same list. */
+/** The list of credentials that remain on a retired master. A test checks that SECURITY.md has the same list. */
 import { defaultEtcdFolders } from "../etcd/folders.ts";
 import { masterPaths, extraCaFolders } from "../paths.ts";
 
-/** What must be rotated to invalidate a credential. The values are the headings of docs/how-to/rotate-credentials.md. */
+/** What must be rotated to invalidate a credential. The values are the headings of docs/rotate-credentials.md. */
 export type RotationTarget =
   | "OpenShift's CA"
   | "The masters' certificates"
@@ -336,7 +336,7 @@ export function credentialsOf(
 export const destroyableCredentials = (...host: Parameters<typeof credentialsOf>): readonly Credential[] =>
   credentialsOf(...host).filter((credential) => credential.neededForUndo !== true && credential.review === undefined);
 
-/** Short instructions for invalidating credentials that may have been copied. docs/how-to/rotate-credentials.md has the details. */
+/** Short instructions for invalidating credentials that may have been copied. docs/rotate-credentials.md has the details. */
 export const rotationAdvice: Readonly<Record<RotationTarget, string>> = {
   "OpenShift's CA":
     "Run `ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml`, then `ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml`. The cluster trusts the old CA until the second playbook has run.",

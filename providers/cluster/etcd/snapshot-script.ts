@@ -83,5 +83,5 @@ pack -C ${tempPath} member`,
 /** Returns the restore instructions for a snapshot's manifest. The procedure has too many steps to repeat it there. */
 export const snapshotRestoreCommands = (sha256: string): string[] => [
   `sha256sum <file>   # must print ${sha256}`,
-  `# Then follow "Restore etcd" in ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
+  `# Then follow ${manualPathInProject("docs/restore-files.md#restore-etcd")}.`,
 ];

@@ -1,4 +1,4 @@
-/** The ledger is this program's record of each host in the Pulumi state. See docs/reference/state.md. */
+/** The ledger is this program's record of each host in the Pulumi state. See CONTRIBUTING.md#the-ledger. */
 import type { z } from "zod";
 import { filterKeys, mapValues, ownValue } from "../../formats/collections.ts";
 import type { HostAddresses } from "../../formats/facts.ts";

@@ -32,7 +32,7 @@ export const refuseUnconfirmedOperations = (ledger: Ledger): Refusal[] =>
       details: `An older version of this program did not record the result. ${name} is not fully in service now. Either the attempt was interrupted, or someone stopped services on ${name} later.`,
       fix: [
         `To finish the attempt and start the services on ${name}, acknowledge \`${resumeRiskName(name)}\`.`,
-        `If someone stopped services on ${name} on purpose, see "Operations from an older state" in ${manualPathInProject("docs/how-to/upgrade.md")}.`,
+        `If someone stopped services on ${name} on purpose, see ${manualPathInProject("docs/stopped-run.md#operations-from-an-older-state")}.`,
       ],
     };
     return new Refusal("operation-unclear", explanation, { about: name, risks: [resumeRiskName(name)] });

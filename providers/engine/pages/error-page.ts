@@ -114,7 +114,7 @@ function acceptanceLines(
       : []),
     `To accept ${risksToAccept.length === 1 ? "this risk" : "these risks"}, put this line under \`config:\` in Pulumi.${stack}.yaml, replacing any existing \`acknowledge\` line:`,
     acknowledgeLine(acceptedRisks, staleRisks, risksToAccept),
-    manualLink("docs/reference/risks.md"),
+    manualLink("docs/reference/configuration.md#risks"),
   ];
 }
 

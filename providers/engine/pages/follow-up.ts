@@ -64,7 +64,7 @@ export function summarizeFollowUp(reports: readonly HostReport[]): string {
 /** A credential on a retired host, as stored in the state. It never includes a key or a file's content. */
 export interface StoredCredential extends Pick<FoundCredential, "path" | "subject" | "notAfter" | "files" | "reason"> {
   readonly what: string;
-  /** The heading in docs/how-to/rotate-credentials.md of the procedure that invalidates any copy of this credential. */
+  /** The heading in docs/rotate-credentials.md of the procedure that invalidates any copy of this credential. */
   readonly rotation: RotationTarget;
   /** What the administrator must do with the credential. Undefined in records that earlier releases wrote. */
   readonly handling?: CredentialHandling;

@@ -193,7 +193,7 @@ export const goneMasterWarnings = ({ world, change }: Pick<Plan, "world" | "chan
     .filter((name) => isAcknowledgedGone(name, world, change))
     .map(
       (name) =>
-        `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See ${manualPathInProject("docs/how-to/finish-a-retirement.md#start-a-retired-host")}`,
+        `Do not start ${name} on the cluster's network. Its API server and controllers would run again. See ${manualPathInProject("docs/finish-a-retirement.md#start-a-retired-host")}`,
     );
 
 type PlannedChange = Pick<Plan, "change" | "before" | "parts">;

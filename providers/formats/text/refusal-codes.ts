@@ -276,8 +276,8 @@ const codesBySection = {
   ],
 } as const;
 
-const drillFailureDocs = "docs/how-to/back-up-and-test-backups.md#if-the-drill-fails";
-const refusedStateDocs = "docs/reference/state.md#the-state-is-refused";
+const drillFailureDocs = "docs/back-up.md#if-the-drill-fails";
+const refusedStateDocs = "docs/stopped-run.md#the-state-is-refused";
 const errorsPage = "docs/reference/errors.md";
 const otherErrorsDocs = `${errorsPage}#other-errors`;
 
@@ -291,16 +291,16 @@ const otherCodeLocations = {
   "command-unsafe": otherErrorsDocs,
   "state-invalid": refusedStateDocs,
   "state-newer": refusedStateDocs,
-  "operation-unclear": "docs/how-to/upgrade.md#operations-from-an-older-state",
-  "not-approved": "docs/how-to/work-in-a-team.md#get-a-plan-approved",
-  "machine-guarded": "docs/how-to/use-in-your-program.md#if-the-guard-refuses",
-  "lock-held": "docs/how-to/work-in-a-team.md#the-lock",
-  "credentials-kept": "docs/how-to/finish-a-retirement.md#destroy-the-credentials",
+  "operation-unclear": "docs/stopped-run.md#operations-from-an-older-state",
+  "not-approved": "docs/teams.md#get-a-plan-approved",
+  "machine-guarded": "docs/your-program.md#if-the-guard-refuses",
+  "lock-held": "docs/teams.md#the-lock",
+  "credentials-kept": "docs/finish-a-retirement.md#destroy-the-credentials",
   "backup-other-cluster": drillFailureDocs,
   "backup-wrong-ca": drillFailureDocs,
   "drill-failed": drillFailureDocs,
-  "drill-impossible": "docs/how-to/back-up-and-test-backups.md#prerequisites",
-  "restore-unsafe": "docs/how-to/restore-a-cluster.md#restore-a-masters-files",
+  "drill-impossible": "docs/back-up.md#prerequisites",
+  "restore-unsafe": "docs/restore-files.md#restore-a-masters-files",
   "fault-injection": otherErrorsDocs,
   release: otherErrorsDocs,
 } as const satisfies Record<string, ManualLocation>;

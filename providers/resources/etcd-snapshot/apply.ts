@@ -263,7 +263,7 @@ const v2RestoreCommands = [
   "tar -xzf <file> -C <folder>   # <file> is this v2 backup; <folder> is a new, empty folder",
   '[ -f "<folder>/member/snap/db" ] || head -c -32 "<etcd-snapshot of the same run>" > "<folder>/member/snap/db"   # if the db file is missing, create it from the snapshot',
   "etcd --force-new-cluster --enable-v2 --data-dir <folder>   # a temporary etcd; give it ports that the cluster's etcd does not use",
-  `# Copy the v2 keys from the temporary etcd into the cluster, then stop the temporary etcd. For the etcdctl commands, see "Restore the v2 store" in ${manualPathInProject("docs/how-to/restore-a-cluster.md")}.`,
+  `# Copy the v2 keys from the temporary etcd into the cluster, then stop the temporary etcd. For a script that does all this, see ${manualPathInProject("docs/restore-files.md#restore-etcd")}.`,
 ];
 
 /**

@@ -135,8 +135,8 @@ export function renderReport(name: string, record: RetirementRecord): string[] {
   return [
     ...lines,
     record.reachable
-      ? `Also rotate these credentials if someone may have copied them, or if you give away the disk without wiping it (see ${manualPathInProject("docs/how-to/rotate-credentials.md")}):`
-      : `To make these credentials invalid, rotate them as follows (see ${manualPathInProject("docs/how-to/rotate-credentials.md")}):`,
+      ? `Also rotate these credentials if someone may have copied them, or if you give away the disk without wiping it (see ${manualPathInProject("docs/rotate-credentials.md")}):`
+      : `To make these credentials invalid, rotate them as follows (see ${manualPathInProject("docs/rotate-credentials.md")}):`,
     ...indentLines(
       [...new Set(credentialsLeft.map(({ rotation }) => rotation))].map(
         (rotation) =>

@@ -166,7 +166,7 @@ test("a recovery's sets stay off-site without its local record, until their mark
       [first, [second]],
     ],
   );
-  const [command = ""] = /^rclone delete .*/m.exec(readFileSync("docs/how-to/keep-backups-off-site.md", "utf8")) ?? [];
+  const [command = ""] = /^rclone delete .*/m.exec(readFileSync("docs/outage.md", "utf8")) ?? [];
   execFileSync("sh", ["-c", command.replace("<recovery>", second).replace(/offsite:.*/, `disk:${bucket}/own`)]);
   assert.deepEqual((await project.night(4)).deleted, [first, setOfDay(3)]);
 });

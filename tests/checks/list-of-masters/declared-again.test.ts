@@ -52,7 +52,7 @@ describe("a retired master is declared again with another address", () => {
     it(what, () =>
       assert.deepEqual(refusalsFor(world, { [m3]: { member: memberIdOf(3), left: String(probedAt) } }), [
         `${m3} cannot be restored at a different address. ${m3} was retired on 2023-11-15. Its address was ${formerAddress} then, but its entry in \`openshift-masters:masters\` now has 192.168.55.21. ` +
-          `Set the address back to ${formerAddress}. Alternatively, delete the entry of ${m3} from \`openshift-masters:masters\`, set the host up as a new master with openshift-ansible, and then add the entry again. See docs/how-to/replace-a-master.md#use-the-playbooks.`,
+          `Set the address back to ${formerAddress}. Alternatively, delete the entry of ${m3} from \`openshift-masters:masters\`, set the host up as a new master with openshift-ansible, and then add the entry again. See docs/add-or-bring-back.md#use-the-playbooks.`,
       ]),
     );
   it("is refused without a date if an earlier release retired it", () =>

@@ -75,7 +75,7 @@ describe("a master that was retired after the state was written", () => {
       refusals.includes(
         `${m3} is in the stack configuration, but is not an etcd member. ` +
           "It looks like a retired master, because its API server manifest is in /etc/origin/node/pods/disabled. A restore needs the Pulumi state that retired it. If it was removed on purpose, delete its entry from `openshift-masters:masters`. " +
-          "Otherwise, add it to etcd with openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of the inventory without the [lb] group, to protect haproxy.cfg. See docs/how-to/replace-a-master.md.",
+          "Otherwise, add it to etcd with openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of the inventory without the [lb] group, to protect haproxy.cfg. See docs/add-or-bring-back.md#use-the-playbooks.",
       ),
       refusals.join("\n"),
     );

@@ -10,7 +10,7 @@ import { sh } from "../../../providers/formats/text/quote.ts";
 import { blocksOf } from "../../lab/document.ts";
 import { machineTool } from "../../support/machine-tool.ts";
 
-const blocks = blocksOf(join(import.meta.dirname, "../../../docs/how-to/restore-a-cluster.md"));
+const blocks = blocksOf(join(import.meta.dirname, "../../../docs/restore-files.md"));
 const blockWith = (words: string): string =>
   blocks.find(({ text }) => text.includes(words))?.text ?? assert.fail(words);
 

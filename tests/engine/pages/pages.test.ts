@@ -190,7 +190,7 @@ describe("a refusal", () => {
     assert.equal(refusals.length, 1);
     assert.match(
       renderRefusals(checkedRefusals(refusals), { ...unwrapped, acceptedRisks: change.settings.acknowledge }),
-      /errors\.md#etcd\n\nTo accept this risk, .* in Pulumi\.<stack>\.yaml, replacing any existing `acknowledge` line:\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nSee .*docs\/reference\/risks\.md$/,
+      /errors\.md#etcd\n\nTo accept this risk, .* in Pulumi\.<stack>\.yaml, replacing any existing `acknowledge` line:\n\n {2}openshift-masters:acknowledge: \[even-members, local-data:m-9, below-three-masters\]\n\nSee .*docs\/reference\/configuration\.md#risks$/,
     );
   });
   it("for too few masters suggests undoing the change before it offers the risk", () => {
@@ -282,7 +282,7 @@ it("the summary's follow-up has at most four lines of tasks, and points to the r
     warning       Do not start master-3.example.com on the cluster's
                     network. Its API server and controllers would run
                     again. See
-                    docs/how-to/finish-a-retirement.md#start-a-retired-host
+                    docs/finish-a-retirement.md#start-a-retired-host
     backups
       /srv/long/long/long/long/long/long/long/long/long/long/long/long/backups
     follow-up     destroy 2 credentials on the retired host; edit

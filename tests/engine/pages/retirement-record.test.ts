@@ -126,7 +126,7 @@ These credentials still work. To destroy them, run these commands as root on ${n
   $ find /etc/etcd/generated_certs -xdev -type f -exec shred -u -- {} +
   $ find /backup/${name} -xdev -type f -exec shred -u -- {} +
   $ find /var/lib/etcd -xdev -type f -exec shred -u -- {} +
-Also rotate these credentials if someone may have copied them, or if you give away the disk without wiping it (see docs/how-to/rotate-credentials.md):
+Also rotate these credentials if someone may have copied them, or if you give away the disk without wiping it (see docs/rotate-credentials.md):
   OpenShift's CA: Run \`ansible-playbook playbooks/openshift-master/redeploy-openshift-ca.yml\`, then \`ansible-playbook -e openshift_redeploy_openshift_ca=true playbooks/redeploy-certificates.yml\`. The cluster trusts the old CA until the second playbook has run.
   etcd's CA: Run \`ansible-playbook playbooks/openshift-etcd/redeploy-ca.yml\`, then \`ansible-playbook playbooks/openshift-etcd/redeploy-certificates.yml\`.
   All credentials and Secrets: If a backup, etcd's data or an unidentified private key was exposed, rotate every kind of credential. Also rotate every Secret of the applications in the cluster.`,

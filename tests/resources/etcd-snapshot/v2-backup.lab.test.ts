@@ -23,7 +23,7 @@ const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install e
 const folder = mkdtempSync(join(tmpdir(), "v2-"));
 const keys = Array.from({ length: 7 }, (_, n) => `/openshift.com/network/subnets/10.128.${n}.0-23`);
 
-/** Starts a one-member cluster from the backup in `data`, as docs/how-to/restore-a-cluster.md describes for the v2 store. */
+/** Starts a one-member cluster from the backup in `data`, as docs/restore-files.md describes for the v2 store. */
 const startFromBackup =
   "etcd --force-new-cluster --enable-v2 --data-dir data --name alone --listen-client-urls unix://c:0 --advertise-client-urls unix://c:0 --listen-peer-urls unix://p:0";
 
@@ -96,7 +96,7 @@ esac\n`,
     return start(cwd);
   }
 
-  /** Adds the database from a snapshot that is taken after the backup, as docs/how-to/restore-a-cluster.md describes. */
+  /** Adds the database from a snapshot that is taken after the backup, as docs/restore-files.md describes. */
   function addDatabase(path: string, later: number): void {
     for (let n = 0; n < later; n += 1) live.ctl(3, "put", `/registry/later${n}`, "v");
     live.ctl(3, "snapshot", "save", "later.db");

@@ -1,6 +1,6 @@
 /**
  * Tests the search for credentials with the real sh and openssl on generated keys, the parser on malicious output, and
- * that docs/how-to/rotate-credentials.md matches the table of credentials.
+ * that SECURITY.md and docs/rotate-credentials.md match the table of credentials.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -146,8 +146,9 @@ describe("untrusted output from a host", () => {
   });
 });
 
-describe("docs/how-to/rotate-credentials.md", () => {
-  const page = readFileSync(join(import.meta.dirname, "../../../docs/how-to/rotate-credentials.md"), "utf8");
+describe("the documented credentials", () => {
+  const page = readFileSync(join(import.meta.dirname, "../../../SECURITY.md"), "utf8");
+  const procedures = readFileSync(join(import.meta.dirname, "../../../docs/rotate-credentials.md"), "utf8");
   const named = credentialTable("<host>", "<backup.directory>").flatMap(
     ({ files = [], folders = [], searchFolders = [] }) => [...searchFolders, ...files, ...folders],
   );
@@ -164,7 +165,7 @@ describe("docs/how-to/rotate-credentials.md", () => {
   });
   it("has a section for every rotation, with its playbooks", () => {
     for (const [title, how] of Object.entries(rotationAdvice)) {
-      const section = new RegExp(`^### ${title}$(.*?)(?=^##|(?!.))`, "ms").exec(page)?.[1];
+      const section = new RegExp(`^## ${title}$(.*?)(?=^##|(?!.))`, "ms").exec(procedures)?.[1];
       assert.ok(section !== undefined, `no section "${title}"`);
       for (const [playbook] of how.matchAll(/playbooks\/[\w/-]+\.yml/g))
         assert.ok(section.includes(playbook), `${title}: ${playbook}`);

@@ -122,7 +122,7 @@ export function missingMemberFault(host: string, world: World, change: Change): 
   // Only the scale-up installs etcd.
   const canRebuild = keepsEntry && facts?.files.etcdConf !== undefined;
   const removal = keepsEntry ? "add `etcd: false` to its entry in" : "delete its entry from";
-  const scaleUp = `Otherwise, add it to etcd with openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of the inventory without the [lb] group, to protect haproxy.cfg. See ${manualPathInProject("docs/how-to/replace-a-master.md")}`;
+  const scaleUp = `Otherwise, add it to etcd with openshift-ansible's playbooks/openshift-etcd/scaleup.yml. Use a copy of the inventory without the [lb] group, to protect haproxy.cfg. See ${manualPathInProject("docs/add-or-bring-back.md#use-the-playbooks")}`;
   return {
     code: "member-missing",
     host,

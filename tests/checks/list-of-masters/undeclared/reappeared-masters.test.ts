@@ -43,7 +43,7 @@ describe("a retired master", () => {
     assert.deepEqual(refusals, []);
     assert.match(
       notes.join(),
-      /^master-3\S+ \(192\.168\.55\.21\) was retired, but appears again in the Node list and in the endpoints of the kubernetes service\. .*move apiserver\.yaml, .*`systemctl disable --now` for origin-node or .*`oc delete node master-3\.example\.com`\. See docs\/how-to\/finish-a-retirement\.md#start-a-retired-host\.$/,
+      /^master-3\S+ \(192\.168\.55\.21\) was retired, but appears again in the Node list and in the endpoints of the kubernetes service\. .*move apiserver\.yaml, .*`systemctl disable --now` for origin-node or .*`oc delete node master-3\.example\.com`\. See docs\/finish-a-retirement\.md#start-a-retired-host\.$/,
     );
   });
 

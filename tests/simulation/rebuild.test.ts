@@ -209,7 +209,7 @@ it("[slow] keeps the data of dedicated etcd hosts that have survived", async () 
 it("uses new dedicated etcd hosts once they have their files and an enabled service", async () => {
   const stack = await allLost(dedicated);
   const hosts = stack.cluster.voters.map((old) => ({ old, fresh: reinstall(stack.cluster, old) }));
-  await assertRecoveryRefused(stack, fromSet(stack), "recovery-no-host", /rebuild-the-control-plane/);
+  await assertRecoveryRefused(stack, fromSet(stack), "recovery-no-host", /outage\.md#every-master-is-lost/);
   for (const {
     old: { files, pki },
     fresh,

@@ -1,5 +1,5 @@
 /**
- * Updates from release 0.15.0 at the worst moment. That release adopts the cluster, and is killed in the middle of a
+ * Updates from release 0.16.0 at the worst moment. That release adopts the cluster, and is killed in the middle of a
  * retirement. This release finishes the retirement, restores the master, and reads what the old release has stored. Then
  * the same happens to a recovery.
  */
@@ -35,7 +35,7 @@ import { assertOnlyStoppedApisFailed } from "./service-failures.ts";
 import { assertSucceeded, memberIdsOn, runScriptOn } from "./stack.ts";
 
 /** The checkout must have this commit, so it cannot be a shallow clone. */
-const oldRelease = `git+file://${checkoutRoot}#973214982045c8414e2805b8a321fbe62d489fc7`;
+const oldRelease = `git+file://${checkoutRoot}#1b16eefd0bb7cbe6a085ce6af8cfefc1677c2be1`;
 const fourMasters = ["master-0", "master-1", "master-2", "master-3"];
 const others = [...fourMasters.slice(0, 3), "lb-0", "lb-1", "node-0"];
 
@@ -52,11 +52,11 @@ let before: { config: string; inventory: string; files: Record<string, string> }
 /** What the old release has stored. The sets are sorted from newest to oldest. */
 let old: { record: string; sets: BackupSet[] };
 
-test("release 0.15.0 adopts the cluster, and is killed right after it has removed the etcd member", async () => {
+test("release 0.16.0 adopts the cluster, and is killed right after it has removed the etcd member", async () => {
   await resetLab({ masters: 4 });
   writeFileSync(join(where, "hosts"), inventoryOfLab());
   await npmInstall(where, oldRelease);
-  assert.equal(installedVersion(), "0.15.0");
+  assert.equal(installedVersion(), "0.16.0");
   await run("init --inventory hosts --yes");
   const written = withShortDrain(readFileSync(config, "utf8"));
   const added = `  openshift-masters:lab: true\n  openshift-masters:backup: { programs: ${stackFiles.programs} }\n`;
@@ -145,11 +145,10 @@ test("a recovery that was killed under the old release, with one member's data r
   };
   await createMarker("master-1", "unsaved");
   await cutPower("master-0", "master-3");
-  // The old release takes a member that still names a leader for a quorum.
   for (const host of ["master-1", "master-2"]) await awaitLostQuorum(host);
   renameSync(packages, newPackages);
   renameSync(oldPackages, packages);
-  assert.equal(installedVersion(), "0.15.0");
+  assert.equal(installedVersion(), "0.16.0");
   const request = ["--from-member", "master-1.example.com", ...goneArgs("master-0", "master-3")];
   const killed = await recover(request, { OPENSHIFT_MASTERS_FAULT: "*:replace-data:after:kill-provider" });
   assert.notEqual(killed.code, 0, killed.stdout);

@@ -1,9 +1,9 @@
 /**
- * `npm run docs` generates the command reference, the stack's schema and the golden files of the host scripts. `--picture`
+ * `npm run docs` generates the command reference, the JSON Schemas and the golden files of the host scripts. `--picture`
  * also records the README's picture.
  */
 import { execFile } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { programRoot } from "../providers/formats/text/own-command.ts";
@@ -11,6 +11,8 @@ import { Failed } from "../tools/command.ts";
 import { main, withProgress } from "../tools/progress.ts";
 import { writeGoldenScripts } from "./golden-scripts.ts";
 import { generatedManualFiles } from "./manual/generated-files.ts";
+import { generatedSchemaFiles } from "./manual/schemas/generate.ts";
+import { schemaFolder } from "./manual/schemas/paths.ts";
 import { renderTerminal } from "./manual/terminal-picture.ts";
 
 /** Runs the simulated demo, and returns its parts 4 and 5: a retirement that is killed, and the run that finishes it. */
@@ -24,7 +26,9 @@ async function recordDemo(): Promise<string> {
 
 await main(async () => {
   const { values } = parseArgs({ options: { picture: { type: "boolean" } } });
-  for (const [path, text] of Object.entries(generatedManualFiles())) writeFileSync(join(programRoot, path), text);
+  const files = { ...generatedManualFiles(), ...(await generatedSchemaFiles()) };
+  mkdirSync(join(programRoot, schemaFolder), { recursive: true });
+  for (const [path, text] of Object.entries(files)) writeFileSync(join(programRoot, path), text);
   writeGoldenScripts();
   if (values.picture === true) {
     const title = "The demo kills a retirement half-way, and the next run finishes it";

@@ -10,6 +10,7 @@ import {
 } from "../../commands/help-texts.ts";
 import { synopsisOf } from "../../commands/help.ts";
 import { filterKeys } from "../../providers/formats/collections.ts";
+import { schemaPathOf, schemasByCommand } from "./schemas/paths.ts";
 
 export const commandReferencePath = "docs/reference/commands.md";
 
@@ -26,6 +27,13 @@ const renderOptions = (options: HelpTable): string => renderMarkdownTable(["Opti
 const linkedSummary = ({ what, manual }: CommandHelp): string => `[${what}](${relative("docs/reference", manual)}).`;
 const hasStackOptions = ({ options }: CommandHelp): boolean =>
   Object.keys(stackHelp()).every((term) => term in options);
+
+function linkSchemas(name: CommandName): string[] {
+  const links = Object.entries(schemasByCommand[name] ?? {}).map(
+    ([commandLine, schema]) => `[\`${commandLine}\`](${relative("docs/reference", schemaPathOf(schema))})`,
+  );
+  return links.length === 0 ? [] : [`JSON Schema: ${links.join(", ")}.`];
+}
 
 const everyOption = Object.values(helpByName).flatMap(({ options }) => Object.entries(options));
 /** These mean the same for every command that has them. */
@@ -47,6 +55,7 @@ function renderCommand(name: CommandName): string[] {
     ...[linkedSummary(help), ...description].map(escapeMarkdown),
     `\`\`\`\n${synopsisOf(name, `npx openshift-masters ${name}`, sharedOptions)}\n\`\`\``,
     renderOptions(filterKeys(options, isOwn)),
+    ...linkSchemas(name),
     ...(statuses.length === 0 ? [] : [escapeMarkdown(statuses.join("\n"))]),
   ];
 }
@@ -67,6 +76,7 @@ export function commandReference(): string {
       ["Command", "Description"],
       Object.fromEntries(pulumiCommands.map(([name, help]) => [name, linkedSummary(help)])),
     ),
+    ...linkSchemas("stack output"),
     "`up` has these options in addition to Pulumi's:",
     renderOptions(filterKeys(helpByName.up.options, (option) => /^--(?:approved|table)/.test(option))),
     "## Stack selection",

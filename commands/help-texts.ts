@@ -130,6 +130,7 @@ export const pulumiCommandHelp = {
       inventory: "The masters, nodes and etcd hosts in the Ansible inventory.",
       certificateAuthorities: "The hosts that hold the CAs.",
       retired: "When each host was retired. `report --json` has the steps and the reports.",
+      summary: "The result of the last successful run, and what is left to do.",
     },
     example: "etcd",
     manual: "docs/your-program.md#stack-outputs",

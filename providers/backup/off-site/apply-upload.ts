@@ -52,6 +52,7 @@ export interface UploadResult {
   readonly location: string;
   readonly uploaded: string[];
   readonly deleted: string[];
+  readonly foreign: string[];
 }
 
 interface UploadContext extends UploadRequest {
@@ -118,7 +119,7 @@ async function synchronize(context: UploadContext): Promise<UploadResult> {
   const { passed, damaged } = catalogue.drills.last;
   const mayDelete = damaged === undefined && (!settings.backup.drill || passed?.set === current);
   const deleted = mayDelete ? await deleteExpired(context, policy) : [];
-  return { location: store.location, uploaded, deleted };
+  return { location: store.location, uploaded, deleted, foreign };
 }
 
 const ownSetsOf = ({ store, catalogue }: UploadContext): OffSiteSet[] =>

@@ -305,6 +305,7 @@ const backupFormat: FormatText = {
     "offSite.location": "The project's folder on the remote.",
     "offSite.uploaded": "The sets that were uploaded.",
     "offSite.deleted": "The old off-site sets that were deleted.",
+    "offSite.foreign": "The sets of other clusters in `location`.",
     errors: "The message of each error.",
   },
 };

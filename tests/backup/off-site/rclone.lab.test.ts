@@ -45,6 +45,7 @@ test("a backup that reaches no master is recorded, gets an ID, and uploads the o
   const run = project.cli("backup", "--json");
   const result = JSON.parse(run.stdout) as { ok: boolean; errors: string[]; offSite: UploadResult };
   assert.deepEqual([run.status, result.ok, result.errors.length, result.offSite.uploaded], [1, false, 1, [first]]);
+  assert.deepEqual(Object.keys(result.offSite), ["location", "uploaded", "deleted", "foreign"]);
   assert.equal(result.offSite.location, `disk:${bucket}/${project.context.settings.backup.remoteId ?? ""}`);
   assert.match(project.cli("record").stdout, / failed\n +take backups /);
   for (const path of filesBelow(bucket)) assert.match(readFileSync(path, "latin1"), /^age-encryption\.org\/v1\n/);

@@ -26,6 +26,7 @@ import { addressesOf } from "../providers/formats/roles.ts";
 import { messageOf } from "../providers/formats/text/explained-error.ts";
 import { escapeAsOneLine } from "../providers/formats/text/quote.ts";
 import { Refusal } from "../providers/formats/text/refusal.ts";
+import type { RecordedRun } from "../providers/remote/record/read.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { preflight } from "../providers/resources/preflight/resource.ts";
 import { withProgress } from "../tools/progress.ts";
@@ -76,11 +77,12 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
     });
   const secondsOf = await loadStepEstimator(session.archive);
   const unreadState: string[] = [];
-  const { retirements, profiles, certificates, cutOffHosts, ...observed } = await collectForDoctor(session, () =>
-    readLedger().catch((error: unknown) => {
-      unreadState.push(`Could not check for a pending retirement. ${escapeAsOneLine(messageOf(error))}`);
-      return emptyLedger;
-    }),
+  const noteUnread = (what: string) => (error: unknown) =>
+    void unreadState.push(`Could not check for ${what}. ${escapeAsOneLine(messageOf(error))}`);
+  const { retirements, profiles, certificates, cutOffHosts, ...observed } = await collectForDoctor(
+    session,
+    async () => (await readLedger().catch(noteUnread("a pending retirement"))) ?? emptyLedger,
+    await readLastUp(session.archive).catch(noteUnread("an unfinished run")),
   );
   const { world, change } = observed;
   const all = { hosts: { ...cutOffHosts, ...world.hosts } };
@@ -120,11 +122,11 @@ export async function diagnose(session: Session, readLedger: () => Promise<Ledge
   return { ...diagnosis, summary: verdictOf(diagnosis).summary, attention: topicsNeedingAttention(diagnosis) };
 }
 
-async function collectForDoctor(session: Session, readLedger: () => Promise<Ledger>) {
+async function collectForDoctor(session: Session, readLedger: () => Promise<Ledger>, lastUp: RecordedRun | undefined) {
   const { settings } = session;
   session.replaceProbes(cachedFactProbes(session, Object.keys(settings.masters)));
   const idle = await session.collectFacts(noChangeOf(settings));
-  const { pending, ofState } = await compareWithState(idle, readLedger, await readLastUp(session.archive));
+  const { pending, ofState } = await compareWithState(idle, readLedger, lastUp);
   const current = noChangeOf(settings, pending);
   const names = Object.keys(allWithRole(current, "master"));
   const initial = await session.collectFacts(current);

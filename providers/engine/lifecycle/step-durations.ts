@@ -1,7 +1,6 @@
 /** Estimates the duration of a step from earlier runs on this cluster, or else from measurements with the binaries of 3.11. */
-import { median } from "../../formats/collections.ts";
-import { tryOrUndefined } from "../../formats/text/explained-error.ts";
-import type { RecordEntry } from "../../remote/record/entries.ts";
+import { groupBy, median } from "../../formats/collections.ts";
+import { parseRecordEntry } from "../../remote/record/read.ts";
 import type { Step } from "../model/step.ts";
 import { readTranscriptTail } from "./transcript-end.ts";
 
@@ -43,21 +42,18 @@ const measuredSeconds: Partial<Record<Step["do"] | "leases", number>> = {
 };
 
 export async function loadStepEstimator(archive: string): Promise<(step: Step) => number> {
-  const secondsByKind = new Map<string, number[]>();
-  for (const line of (await readTranscriptTail(archive)).split("\n")) {
-    const entry = parseDoneStep(line);
-    if (entry !== undefined) secondsByKind.set(entry.kind, [...(secondsByKind.get(entry.kind) ?? []), entry.seconds]);
-  }
+  const lines = (await readTranscriptTail(archive).catch(() => "")).split("\n");
+  const doneByKind = groupBy(lines.flatMap(parseDoneStep), ({ kind }) => kind);
   return (step) => {
     const kind = step.do === "disable-manifest" && step.lease ? "leases" : step.do;
-    return median(secondsByKind.get(kind) ?? []) ?? measuredSeconds[kind] ?? 1;
+    return median(doneByKind.get(kind)?.map(({ seconds }) => seconds) ?? []) ?? measuredSeconds[kind] ?? 1;
   };
 }
 
-function parseDoneStep(line: string): { kind: string; seconds: number } | undefined {
-  if (!line.includes('"kind":"step"') || !line.includes('"result":"done"')) return undefined;
-  const entry = tryOrUndefined(() => JSON.parse(line) as RecordEntry);
-  if (entry?.kind !== "step" || entry.state !== "end") return undefined;
+function parseDoneStep(line: string): { kind: string; seconds: number }[] {
+  if (!line.includes('"kind":"step"') || !line.includes('"result":"done"')) return [];
+  const entry = parseRecordEntry(line);
+  if (entry?.kind !== "step" || entry.state !== "end") return [];
   const kind = entry.resource === "Controllers" && entry.does === "disable-manifest" ? "leases" : entry.does;
-  return { kind, seconds: entry.seconds };
+  return [{ kind, seconds: entry.seconds }];
 }

@@ -1,6 +1,9 @@
 /** Reads the end of the transcript, the log of earlier runs in the local backup folder. */
-import { open } from "node:fs/promises";
+import { createReadStream } from "node:fs";
+import { stat } from "node:fs/promises";
 import { text } from "node:stream/consumers";
+import { ExplainedError } from "../../formats/text/explained-error.ts";
+import { errorCode } from "../../remote/host/errors.ts";
 import { runStack } from "../../remote/record/origin.ts";
 import { type RecordedRun, parseRecord } from "../../remote/record/read.ts";
 import { transcriptPathIn } from "../../remote/record/transcript.ts";
@@ -29,13 +32,14 @@ export async function wasLastRunInterrupted(archive: string): Promise<boolean> {
   return !lastRun.resources.some(({ resource, result }) => resource === lastResource && result === "done");
 }
 
+/** Returns an empty text if there is no transcript. @throws ExplainedError if it cannot be read */
 export async function readTranscriptTail(archive: string): Promise<string> {
-  const file = await open(transcriptPathIn(archive)).catch(() => undefined);
-  if (file === undefined) return "";
+  const path = transcriptPathIn(archive);
   try {
-    const start = Math.max(0, (await file.stat()).size - maxTranscriptBytes);
-    return await text(file.createReadStream({ start, autoClose: false }));
-  } finally {
-    await file.close();
+    const start = Math.max(0, (await stat(path)).size - maxTranscriptBytes);
+    return await text(createReadStream(path, { start }));
+  } catch (error) {
+    if (errorCode(error) === "ENOENT") return "";
+    throw new ExplainedError({ summary: `Could not read the audit record ${path} (${errorCode(error)}).` });
   }
 }

@@ -1,11 +1,14 @@
 /** Tests how an interrupted `up` is detected in the transcript. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync, mkdirSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync, mkdirSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "node:test";
+import { loadStepEstimator } from "../../../providers/engine/lifecycle/step-durations.ts";
 import { wasLastRunInterrupted } from "../../../providers/engine/lifecycle/transcript-end.ts";
+import type { Step } from "../../../providers/engine/model/step.ts";
 import { type EntryContent, type RunResult, formatRecordLine } from "../../../providers/remote/record/entries.ts";
+import { adoptedStack } from "../../harness/prepared-stacks.ts";
 
 process.env["PULUMI_STACK"] = "prod";
 const root = mkdtempSync(join(tmpdir(), "transcript-end-"));
@@ -87,4 +90,24 @@ it("a transcript that opens but cannot be read is an error, not a transcript wit
   t.after(() => rmSync(archive, { recursive: true }));
   mkdirSync(join(archive, "transcript.jsonl"));
   await assert.rejects(wasLastRunInterrupted(archive), /EISDIR/);
+});
+
+/** A link to itself cannot be opened, even by root. */
+function archiveWithLinkLoop(): string {
+  const archive = mkdtempSync(join(root, "loop-"));
+  symlinkSync("transcript.jsonl", join(archive, "transcript.jsonl"));
+  return archive;
+}
+
+it("a transcript that cannot be opened is an error too", () =>
+  assert.rejects(wasLastRunInterrupted(archiveWithLinkLoop()), /Could not read the audit record.*ELOOP/s));
+
+it("the estimates do without a transcript that cannot be read", async () => {
+  const secondsOf = await loadStepEstimator(archiveWithLinkLoop());
+  assert.equal(secondsOf({ do: "snapshot" } as Step), 6);
+});
+
+it("doctor lists a transcript that cannot be read as not checked", async () => {
+  const stack = (await adoptedStack()).configure({ backup: { archive: archiveWithLinkLoop() } });
+  assert.match(String((await stack.doctor()).notChecked), /^Could not check for an unfinished run\. .*ELOOP/);
 });

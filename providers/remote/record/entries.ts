@@ -64,7 +64,7 @@ export interface RunBeginEntry extends RunHosts {
   readonly savedPlan?: string;
   /** The accepted risks. Versions up to 0.16.0 wrote neither this field, nor the commit and the CI job. */
   readonly accepted?: readonly string[];
-  /** The commit of the user's project, and how the stack's configuration file compares with it. */
+  /** The project's commit, and how the stack's file compares with it. `stackFile` alone means that git failed. */
   readonly commit?: string;
   readonly author?: string;
   readonly stackFile?: "unchanged" | "modified" | "not committed" | "unknown";

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { readFileSync, realpathSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { tryOrUndefined } from "../../formats/text/explained-error.ts";
@@ -7,7 +7,7 @@ import { invocation } from "../../formats/text/invocation.ts";
 import { programRoot } from "../../formats/text/own-command.ts";
 import { findEngineProcess } from "../machine/engine-command.ts";
 import { userName } from "../machine/process.ts";
-import { findProjectFolder, readProject, stackFileOf } from "../machine/project-files.ts";
+import { findProjectFolder, findUpwards, readProject, stackFileOf } from "../machine/project-files.ts";
 import type { RunBeginEntry } from "./entries.ts";
 
 type RunOrigin = Pick<RunBeginEntry, "user" | "sudo" | "from" | "machine" | "pid" | "project" | "plan" | "confirmed">;
@@ -58,13 +58,13 @@ export function runStack(): { stack?: string; file?: string | undefined } {
   return { stack: name.replace(/^.*\//, ""), file: chosenStackFile ?? file };
 }
 
-/** Returns nothing unless the project is in a git checkout that can be read. @param file the stack's configuration */
+/** Returns nothing outside a checkout, and only `stackFile` if git fails in one. @param file the stack's configuration */
 export async function projectCommit(
   file: string | undefined,
   folder = findProjectFolder(process.cwd()),
 ): Promise<Pick<RunBeginEntry, "commit" | "author" | "stackFile">> {
   const [commit, author = ""] = (await runGit(folder, ["log", "-1", "--format=%H%n%an <%ae>"]))?.split("\n") ?? [];
-  if (!commit) return {};
+  if (!commit) return findUpwards(folder, (at) => existsSync(join(at, ".git"))) ? { stackFile: "unknown" } : {};
   // `git status` would miss a file that is ignored, or assumed to be unchanged.
   const path = file && tryOrUndefined(() => realpathSync(file));
   const committed = path && (await runGit(folder, ["ls-tree", commit, "--", path]));

@@ -37,6 +37,7 @@ export function factsOfRun(run: RecordedRun, isAlive: boolean): [label: string, 
   const { stack, project, commit, author, stackFile, accepted, plan, confirmed, savedPlan } = begin ?? {};
   // Up to 0.16.0, the absence of these facts means nothing.
   const absent = (text: string): string => (accepted === undefined ? "not recorded" : text);
+  const gitFailure = "unknown: git could not read a commit from the project's checkout";
   const approvals = [
     plan && `${plan}${confirmed ? ", confirmed at the prompt" : ""}`,
     savedPlan && `Pulumi's saved plan with the SHA-256 ${savedPlan}`,
@@ -48,7 +49,7 @@ export function factsOfRun(run: RecordedRun, isAlive: boolean): [label: string, 
     "remaining masters": (begin?.stays ?? []).join(", "),
     "approved plan": approvals.filter(Boolean).join("; ") || absent("none: no plan was approved for this run"),
     "accepted risks": accepted?.join(", ") || absent("none"),
-    commit: commit ?? absent("unknown: git found no commit for the project"),
+    commit: commit ?? (stackFile ? gitFailure : absent("none: the project is not in a git checkout")),
     author,
     "stack file": stackFile,
     "CI job": begin?.job ?? absent("none"),

@@ -1,5 +1,8 @@
-/** Tests what a run's first line says about its CI job, and that the line fits into a journal. */
+/** Tests what a run's first line says about its commit and its CI job, and that the line fits into a journal. */
 import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { it } from "node:test";
 import { compareWithJournals } from "../../../providers/remote/record/compare.ts";
 import {
@@ -8,8 +11,9 @@ import {
   formatRecordLine,
   maxJournalLineBytes,
 } from "../../../providers/remote/record/entries.ts";
-import { ciJob } from "../../../providers/remote/record/origin.ts";
-import { parseRecordEntry } from "../../../providers/remote/record/read.ts";
+import { ciJob, projectCommit } from "../../../providers/remote/record/origin.ts";
+import { parseRecord, parseRecordEntry } from "../../../providers/remote/record/read.ts";
+import { factsOfRun } from "../../../providers/remote/record/show.ts";
 
 const github = { GITHUB_SERVER_URL: "https://github.example", GITHUB_REPOSITORY: "ops/prod", GITHUB_RUN_ID: "7" };
 
@@ -59,4 +63,19 @@ it("the longest first line fits into a journal, keeps its run and its stack, and
   assert.deepEqual([parseRecordEntry(line)?.at, parseRecordEntry(line)?.run], [begin.at, begin.run]);
   assert.match(line, /"stack":"prod"/);
   assert.deepEqual(compareWithJournals([formatRecordLine(entry)], { m0: [line] }), { same: 1, others: [] });
+});
+
+it("a checkout that git cannot read is not recorded as no checkout", async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "checkout-"));
+  t.after(() => rmSync(root, { recursive: true }));
+  const project = join(root, "prod");
+  const shownCommit = async (): Promise<string> => {
+    const entry = { ...begin, commit: undefined, stackFile: undefined, ...(await projectCommit(undefined, project)) };
+    const [run = assert.fail()] = parseRecord([JSON.stringify(entry)]).runs;
+    return new Map(factsOfRun(run, false)).get("commit") ?? "";
+  };
+  mkdirSync(project);
+  assert.equal(await shownCommit(), "none: the project is not in a git checkout");
+  mkdirSync(join(root, ".git"));
+  assert.equal(await shownCommit(), "unknown: git could not read a commit from the project's checkout");
 });

@@ -30,6 +30,7 @@ route() { found=$(ip route get "$1") || return
   echo "$(field src) $(field dev) $(cat "/sys/class/net/$(field dev)/mtu")"; }
 unusable() { for ca; do
   public=$(openssl x509 -in "$ca/ca.crt" -noout -pubkey) && [ -n "$public" ] || { echo "could not read the public key of $ca/ca.crt" >&2; return 1; }
+  cat -- "$ca/ca.key" >/dev/null || return
   [ "$(openssl pkey -in "$ca/ca.key" -passin pass: -pubout 2>/dev/null)" = "$public" ] || echo "$ca"; done; }
 ${sh`each_name ${names}; part route route ${peer}; part unusable unusable ${caFolders}`}`);
 

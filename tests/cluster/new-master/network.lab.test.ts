@@ -96,6 +96,10 @@ it("the neighbour probe reports names, the route, and the CAs that cannot sign",
     unusableCas: caFolders.slice(1),
   });
   await assert.rejects(probe({ ...query, peer: "198.51.100.1" }), /unreachable/);
+  // Root can read any file, but not a folder.
+  host.file("unreadable/ca.crt", host.read("own/ca.crt"));
+  await host.output('mkdir "$HERE/unreadable/ca.key"');
+  await assert.rejects(probe({ ...query, caFolders: [host.at("unreadable")] }), /unreadable\/ca\.key: Is a directory/);
   for (const silent of ["exit 1", "exit 0"]) {
     host.fake("openssl", silent);
     await assert.rejects(probe(query), /could not read the public key of \S+own\/ca\.crt/);

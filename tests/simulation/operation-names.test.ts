@@ -5,11 +5,11 @@ import { operationsText, operationsOfRun } from "../../providers/remote/record/o
 import { parseRecord } from "../../providers/remote/record/read.ts";
 import { factsOfRun } from "../../providers/remote/record/show.ts";
 import { newMachineRisk } from "../../simulator/config.ts";
-import { reinstall, site } from "../../simulator/model/install.ts";
+import { installCluster, reinstall, site } from "../../simulator/model/install.ts";
 import { shortName } from "../../simulator/model/texts.ts";
-import { killAt } from "../harness/interruption.ts";
+import { failAt, killAt } from "../harness/interruption.ts";
 import { adoptedStack } from "../harness/prepared-stacks.ts";
-import type { Stack } from "../harness/stack.ts";
+import { Stack } from "../harness/stack.ts";
 import { declareNewMaster, masterName, quickUp } from "./support.ts";
 
 function recordedRun(begin: object, steps: readonly object[]) {
@@ -36,6 +36,15 @@ it("a replacement is not called a restore, even when it is continued, and shows 
   await quickUp(stack);
   assert.deepEqual(lastRun(stack), { operation, keys: "" });
 });
+
+for (const step of ["backup", "snapshot"] as const)
+  it(`the retry of a first up that failed at its ${step} is an adoption`, async () => {
+    const stack = new Stack(installCluster());
+    await stack.up({ skipPreview: true, stop: failAt(step) });
+    await quickUp(stack);
+    assert.equal(Object.keys(stack.cluster.journal).length, 2);
+    assert.equal(lastRun(stack).operation, "adopt 4 masters");
+  });
 
 it("[slow] an adoption, a retirement, a restore and a move have their names", async () => {
   const stack = await adoptedStack({});

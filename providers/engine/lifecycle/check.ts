@@ -26,6 +26,7 @@ export interface PreparedCheck extends Observation {
 export async function followDecision(call: ResourceCall): Promise<PreparedCheck> {
   const { kind, session, olds, news } = call;
   if (call.oldHosts) session.shareFacts(kind.sharedFacts?.(olds, session.sharedFacts) ?? {});
+  else if (kind.always) session.shareFacts({ isAdoption: true });
   const { decision } = session.sharedFacts;
   const ledger = decision
     ? ledgerForResource({ kind, decision, settings: session.settings }, olds)

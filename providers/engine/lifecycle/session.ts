@@ -312,14 +312,14 @@ export class Session {
       adopts: adoptedMasters(change).filter((name) => ![...adds, ...halfRestored].includes(name)),
       adds,
     };
-    const [{ decision }, { planFile }, stays] = [this.#sharedFacts, this.pages.log.command, stayingMasters(change)];
+    const { decision, isAdoption } = this.#sharedFacts;
+    const [{ planFile }, stays] = [this.pages.log.command, stayingMasters(change)];
     return {
       leaves: leavingMasters(change),
       stays,
       ...filterKeys(lists, (_key, names) => names.length > 0),
       ...(this.#onlyCommand && { only: this.#onlyCommand }),
-      ...(decision &&
-        Object.keys(decision.oldLedger.hosts).length === 0 && { adoption: pluralize(stays.length, "master") }),
+      ...(isAdoption && { adoption: pluralize(stays.length, "master") }),
       ...(decision?.preliminary && { preliminary: decision.preliminary.title }),
       ...(planFile && { savedPlan: tryOrUndefined(() => sha256Hex(readFileSync(planFile))) ?? "unknown" }),
       accepted: this.settings.acknowledge,

@@ -7,6 +7,8 @@ import type { KnownIdentities } from "./world.ts";
 export interface SharedFacts {
   /** Which hosts this run retires, brings back or adopts. Undefined until Preflight has decided. */
   readonly decision: Decision | undefined;
+  /** Set if a backup resource is new, as in a stack's first `up` and in its retries. */
+  readonly isAdoption?: true;
   readonly hasSkippedHosts: boolean;
   readonly identities: KnownIdentities;
   /** Where each haproxy server line is, or was before its removal, by load balancer. */

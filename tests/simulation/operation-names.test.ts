@@ -46,6 +46,13 @@ for (const step of ["backup", "snapshot"] as const)
     assert.equal(lastRun(stack).operation, "adopt 4 masters");
   });
 
+it("[slow] a later cleanup of /etc/hosts is neither drift nor, although its resource is new, an adoption", async () => {
+  const stack = await adoptedStack({ hostsFiles: true });
+  await quickUp(stack.deleteLine(masterName(3)));
+  await quickUp(stack.configure({ etcHosts: "clean" }));
+  assert.equal(lastRun(stack).operation, "remove the remaining references to retired hosts");
+});
+
 it("[slow] an adoption, a retirement, a restore and a move have their names", async () => {
   const stack = await adoptedStack({});
   assert.equal(lastRun(stack).operation, "adopt 4 masters");
@@ -61,6 +68,7 @@ const [backup, edit] = [{ resource: "MasterBackup" }, { resource: "MasterConfig"
 const derived: [text: string, begin: object, steps: object[]][] = [
   ["take backups", {}, [backup, { resource: "EtcdSnapshot" }]],
   ["repair drift", {}, [backup, edit]],
+  ["remove the remaining references to retired hosts", {}, [{ resource: "HostsFile" }]],
   ["not recorded", { version: undefined }, [edit]],
   ["no step was started", {}, []],
   ["recover etcd", { only: "recover" }, [backup]],

@@ -56,6 +56,8 @@ export function operationsOfRun(run: RunSummary, maxNames = Infinity): NamedOper
   if (begin.adoption !== undefined) return [{ name: "adopt", hosts: stays, text: `adopt ${begin.adoption}` }];
   if (stepResources.size === 0) return only("unknown", "no step was started");
   if ([...stepResources].every((type) => ["MasterBackup", "EtcdSnapshot"].includes(type))) return only("take backups");
+  if (stepResources.has("HostsFile"))
+    return only("remove references", "remove the remaining references to retired hosts");
   // Releases before 0.14.0 did not record a rejoin or an adoption.
   return /^0\.13\./.test(begin.version ?? "0.13.") ? only("unknown", "not recorded") : only("repair drift");
 }

@@ -45,8 +45,6 @@ export interface IncomingCaArchive {
 export function installEtcdCaShell(options: IncomingCaArchive & { folder: string }): string {
   return [
     signingSetupShell(options),
-    digestShell,
-    unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}
 [ "$(tree "$new")" = ${options.digest} ] || die "the copied CA files do not have the expected checksum. The CA may have changed since the plan was made, so run the command again."`,
     signingRequestShell,
@@ -66,8 +64,6 @@ printf 'digest %s\n' "$(tree "$folder")"`,
 export function installSerialShell(options: IncomingCaArchive & { folder: string }): string {
   return [
     signingSetupShell(options),
-    digestShell,
-    unpackShell(options),
     sh`new=$scratch/unpacked/${options.root}/ca.serial.txt
 [ -f "$new" ] && [ "$(sum "$new")" = ${options.digest} ] || die "the copied ca.serial.txt does not have the expected checksum. The serial number may have changed since the plan was made, so run the command again."`,
     signingRequestShell,
@@ -96,13 +92,15 @@ flush "$folder"`,
   ].join("\n");
 }
 
-/** Checks that openssl and the trusted ca.crt exist, which are needed to test that the CA can sign. */
+/** Checks that openssl and the trusted ca.crt exist, which are needed to test that the CA can sign, and extracts it. */
 const signingSetupShell = (options: Omit<IncomingCaArchive, "digest"> & { folder: string }): string =>
   [
     tempFolderShell(options),
     String.raw`command -v openssl >/dev/null 2>&1 || die "openssl is not installed"
 [ -s "$folder/ca.crt" ] || die "$folder/ca.crt (the CA certificate that the cluster trusts) is missing or empty"
 mkdir -- "$scratch/proof" || die "could not write to $folder"`,
+    digestShell,
+    unpackShell(options),
   ].join("\n");
 
 /** Creates a temporary folder inside the target folder, so that moves are atomic. Removes any left by killed runs. */
@@ -117,7 +115,8 @@ ${cleanupOnExit("clean")}
 clean && mkdir -- "$scratch" "$scratch/unpacked" || die "could not write to $folder"
 ${flushShell}
 flush_unpacked() { find "$scratch/unpacked" -exec sh -c ${quote(`${flushShell}; flush "$@"`)} flush {} + || sync; }
-keep() { if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
+keep() { rmdir -- "$folder/$1" 2>/dev/null
+  if [ -e "$folder/$1" ] || [ -L "$folder/$1" ]; then
     k=$folder/$1.before-$run; n=0
     while [ -e "$k" ] || [ -L "$k" ]; do n=$((n + 1)); k=$folder/$1.before-$run.$n; done
     mv -T -- "$folder/$1" "$k" || die "could not rename the old $1 to keep it as a backup"

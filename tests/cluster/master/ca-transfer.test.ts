@@ -1,7 +1,7 @@
 /** What must hold before a script moves a CA into place. openssl is a fake here, and real in the lab's test. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test, type TestContext } from "node:test";
 import {
@@ -44,6 +44,8 @@ interface TransferFault {
   readonly sent?: Files;
   readonly there?: Files;
   readonly hasLink?: true;
+  /** openshift-ansible leaves an empty CA folder on every etcd host but the first. */
+  readonly hasEmptyCa?: true;
   /** A branch of a `case` on openssl's arguments. */
   readonly answer?: string;
 }
@@ -51,13 +53,14 @@ interface TransferFault {
 async function install(
   t: TestContext,
   kind: keyof typeof scripts,
-  { sent, there, hasLink, answer = "" }: TransferFault = {},
+  { sent, there, hasLink, hasEmptyCa, answer = "" }: TransferFault = {},
 ) {
-  const host = new FakeShellHost(["tar", "find", "mkdir", "sha256sum", "xargs", "wc", "du"]);
+  const host = new FakeShellHost(["tar", "find", "mkdir", "rmdir", "sha256sum", "xargs", "wc", "du"]);
   t.after(() => host.remove());
   const [script, files, digest] = scripts[kind];
   for (const [path, text] of Object.entries({ ...files, ...sent })) host.file(`source/${path}`, text);
   for (const [path, text] of Object.entries({ ...before, ...there })) host.file(`target/${path}`, text);
+  if (hasEmptyCa) rmSync(host.at("target/ca/serial"));
   if (hasLink) symlinkSync("ca.key", host.at("source/logging/link"));
   host.fake("openssl", `case $* in ${answer} esac\n${openssl}`);
   host.fake("dd", ":");
@@ -70,6 +73,7 @@ async function install(
   );
   return {
     ...result,
+    names: readdirSync(folder),
     files: Object.fromEntries(paths.map((path) => [relative(folder, path), readFileSync(path, "utf8")])),
   };
 }
@@ -79,6 +83,11 @@ test("etcd's CA replaces the old one, which is kept beside any earlier copy", as
   const { stdout, files } = await install(t, "etcd", { there });
   const kept = { "ca.before-r1.1/serial": "01", "generated_certs.before-r1/a": "old" };
   assert.deepEqual([stdout, files], [`digest ${etcdCaDigest}\n`, { ...before, ...there, ...etcdCa, ...kept }]);
+});
+
+test("an empty CA folder is not kept", async (t) => {
+  const { code, names } = await install(t, "etcd", { hasEmptyCa: true });
+  assert.deepEqual([code, names.filter((name) => name.includes(".before-"))], [0, ["generated_certs.before-r1"]]);
 });
 
 test("the serial replaces the old one, which is kept", async (t) => {

@@ -43,7 +43,8 @@ const envSetupShell = `unset ${variablesToUnset.join(" ")}; PATH=$PATH:/usr/loca
  */
 export function sshCommandLine(script: string, options: CommandLineOptions): string {
   const wrapperShell = `${envSetupShell}s=$(printf %b "$1"); ${options.deadline === undefined ? "" : hostTimeoutShell}exec /bin/sh -c "$s"`;
-  const sudoPrefix = options.become ? "sudo -n -- " : "";
+  // sudo translates its refusals, which `parseSudoError` must recognize.
+  const sudoPrefix = options.become ? "/usr/bin/env LC_ALL=C sudo -n -- " : "";
   const stdinRedirect = options.stdin ? "" : " </dev/null";
   return `exec ${sudoPrefix}/bin/sh -c '${wrapperShell}' ${String(options.deadline ?? "sh")} '${escapeOctal(script)}'${stdinRedirect}`;
 }
@@ -78,16 +79,10 @@ export function parseSudoError(stderr: string, user: string): { seen: string; re
       seen: `PAM does not allow ${user} to use sudo`,
       remedy: `See /var/log/secure on the host for the rule that denies it. ${rootLoginHint}`,
     };
-  if (
-    /^Sorry, user .+ (is not allowed to execute|may not run sudo)| is not (in the sudoers file|allowed to run sudo)/m.test(
-      stderr,
-    )
-  )
+  const notInSudoers = / is not (in the sudoers file|allowed to run sudo)/;
+  if (notInSudoers.test(stderr) || /^Sorry, user .+ (is not allowed to execute|may not run sudo)/m.test(stderr))
     return { seen: `sudo does not allow ${user} to run commands as root`, remedy: sudoersHint };
-  if (/sudo: (command )?not found/.test(stderr))
-    return {
-      seen: "sudo is not installed",
-      remedy: `Install sudo on the host. ${rootLoginHint}`,
-    };
+  if (/^\S*env: \W*sudo\W*: /m.test(stderr))
+    return { seen: "sudo is not installed, or cannot be run", remedy: `Install sudo on the host. ${rootLoginHint}` };
   return undefined;
 }

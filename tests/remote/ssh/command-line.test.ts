@@ -1,8 +1,11 @@
 /** Variables from a host's shell profile must not affect our commands. */
 import assert from "node:assert/strict";
-import { execFile, execFileSync } from "node:child_process";
+import { execFile, execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type Server, createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { parseSudoError, sshCommandLine } from "../../../providers/remote/ssh/command-line.ts";
 
@@ -82,7 +85,24 @@ test("the refusals of sudo 1.8.23 are recognized, and a script's own errors are 
     ["ops is not in the sudoers file.  This incident will be reported.", /sudo does not allow ops/],
     ["ops is not allowed to run sudo on lb-0.  This incident will be reported.", /sudo does not allow ops/],
     ["Sorry, user ops is not allowed to execute '/bin/sh -c true' as root on lb-0.", /sudo does not allow ops/],
+    ["/usr/bin/env: sudo: Datei oder Verzeichnis nicht gefunden", /sudo is not installed/],
+    ["/usr/bin/env: « sudo »: Aucun fichier ou dossier de ce type", /sudo is not installed/],
     ["sudo: unable to resolve host lb-0\nthe pod is not allowed to run as root", /^none$/],
   ];
   for (const [stderr, seen] of table) assert.match(parseSudoError(`${stderr}\n`, "ops")?.seen ?? "none", seen, stderr);
+});
+
+test("a missing sudo and its refusals are recognized whatever the login's language", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "sudo-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const refusal = (): string | undefined => {
+    const line = sshCommandLine("true", { become: true, stdin: false });
+    const env = { PATH: folder, LANG: "de_DE.UTF-8", LC_ALL: "de_DE.UTF-8" };
+    return parseSudoError(spawnSync("/bin/sh", ["-c", line], { encoding: "utf8", env }).stderr, "ops")?.seen;
+  };
+  assert.match(refusal() ?? "", /^sudo is not installed/);
+  const sudo = `#!/bin/sh
+if [ "$LC_ALL" = C ]; then echo sudo: a password is required; else echo sudo: Ein Passwort ist notwendig; fi >&2; exit 1`;
+  writeFileSync(join(folder, "sudo"), sudo, { mode: 0o755 });
+  assert.equal(refusal(), "sudo requires a password for ops");
 });

@@ -94,7 +94,7 @@ export function recoveryPlanPage(plan: RecoveryPlan): string {
     ...labelledItems("what is lost", describeLosses(survey, input)),
     ...labelledItems("notes", [
       ...survey.sets.flatMap(({ name, owner }) =>
-        owner === "untrusted" && name === input.copy?.name ? describeUnsigned(name) : [],
+        (owner === "untrusted" || backup?.isUnsigned) && name === input.copy?.name ? describeUnsigned(name) : [],
       ),
       ...(earlier ? [`This replaces the unfinished recovery ${earlier.id}.`] : []),
       ...(leftOut.length > 0 ? [`etcd stays stopped on ${leftOut.join(", ")}.`] : []),

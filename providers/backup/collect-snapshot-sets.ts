@@ -15,7 +15,8 @@ import { isOffSiteDamage } from "./off-site/collect.ts";
 import { shortHash } from "./off-site/objects.ts";
 import { seriesOf } from "./retention.ts";
 import { backupSetTime, type ListedBackup } from "./sets.ts";
-import { Catalogue, localFilesOfSet } from "./store/catalogue.ts";
+import { Catalogue, isVouchedFor, localFilesOfSet } from "./store/catalogue.ts";
+import { readUnsignedMarks } from "./store/marks.ts";
 import { readArchivedFiles, readVerifiedFiles } from "./store/master-archives.ts";
 import { decryptionOptionsFor } from "./store/open-archive.ts";
 import { positionOfArchive, readSetContents } from "./store/set-contents.ts";
@@ -150,7 +151,9 @@ export async function verifySnapshotSet(context: ProbeContext, name: string): Pr
     // With the host's snapshot alone, a lost key would otherwise show only after etcd has been stopped.
     if (v2 !== undefined) await (await openDrillFile(v2, decryption)).forEach(() => undefined);
     const { nodes, keyNames } = await namesIn(await openDrillFile(snapshot, decryption));
-    return { snapshot, v2, nodes, keys: await neededKeys(context, name, keyNames) };
+    const keys = await neededKeys(context, name, keyNames);
+    const isMarked = await readUnsignedMarks(context.archive);
+    return { snapshot, v2, nodes, keys, isUnsigned: !files.every((file) => isVouchedFor(file, isMarked)) };
   } catch (error) {
     throw await withHostCopies(error, await localFilesOfSet(context, name));
   }

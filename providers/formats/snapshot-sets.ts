@@ -32,6 +32,8 @@ export interface VerifiedSnapshotSet {
   readonly nodes: readonly string[];
   /** The encryption keys that its objects may need. */
   readonly keys: readonly NeededKey[];
+  /** True if a file has no signature. The verification may just have fetched that file, to replace a damaged one. */
+  readonly isUnsigned?: boolean;
 }
 
 export interface NeededKey {

@@ -84,7 +84,7 @@ interface Listing extends Judgement {
 }
 
 /** A file is vouched for by its signature, or by being on this machine, unless it came here without one. */
-const isVouchedFor = (file: ListedBackup | OffSiteFile, isMarked: Listing["isMarked"]): boolean =>
+export const isVouchedFor = (file: ListedBackup | OffSiteFile, isMarked: Listing["isMarked"]): boolean =>
   "isSigned" in file ? file.isSigned : !isMarked(file.archive) || isMarked(file.set);
 
 export class Catalogue {

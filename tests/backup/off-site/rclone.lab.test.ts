@@ -317,6 +317,19 @@ test("a forged set is listed, but is used only where it is named, or after `back
   assert.deepEqual(await ownersOf(project.context), ["own", "own"]);
 });
 
+test("a recovery learns that an unsigned copy has replaced a damaged local file", async () => {
+  const { project } = newProject();
+  project.configure({ identity: project.key }).master = undefined;
+  await project.night(1);
+  const { snapshot, isUnsigned } = await verifySnapshotSet(project.context, first);
+  assert.equal(isUnsigned, false);
+  damageFile(snapshot.archive);
+  assert.deepEqual(await ownersOf(project.context), ["own"]);
+  assert.equal((await verifySnapshotSet(project.context, first)).isUnsigned, true);
+  assert.equal(project.cli("backup", "fetch", first).status, 0);
+  assert.equal((await verifySnapshotSet(project.context, first)).isUnsigned, false);
+});
+
 test("a fetched forgery is never signed, and gives way to the genuine files of that name", async () => {
   const { project } = newProject();
   const forger = forgerOf(project);

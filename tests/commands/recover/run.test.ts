@@ -1,7 +1,7 @@
 /** What `recover` checks before its plan, what it saves before a roll-back, and which plan it then carries out. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import { recoveryRows } from "../../../commands/recover/pages.ts";
+import { recoveryPlanPage, recoveryRows } from "../../../commands/recover/pages.ts";
 import {
   applyRecovery,
   backUpRecovered,
@@ -114,6 +114,14 @@ describe("before a roll-back", () => {
     const { prepare } = await createSession(t, { probes: { profile: () => Promise.resolve({ unknown: "timeout" }) } });
     await assert.doesNotReject(prepare());
   });
+});
+
+it("the plan has a note if the set's files are unsigned only since they were verified", async (t) => {
+  for (const isUnsigned of [false, true]) {
+    const verifySnapshotSet = () => Promise.resolve({ ...snapshotBackup, keys: [], isUnsigned });
+    const { prepare } = await createSession(t, { probes: { verifySnapshotSet } });
+    assert.equal(/has\s+no\s+signature/.test(recoveryPlanPage(await prepare())), isUnsigned);
+  }
 });
 
 it("every API server must have the keys of the snapshot", async (t) => {

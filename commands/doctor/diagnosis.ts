@@ -26,11 +26,11 @@ import {
 import { cordonedMasters, faultsOfMasters } from "../../providers/engine/model/health/health.ts";
 import { allEtcdHosts } from "../../providers/engine/model/identity.ts";
 import { currentEtcdMembers } from "../../providers/engine/model/members.ts";
-import { identityAtBalancer } from "../../providers/engine/model/pools.ts";
+import { identityAtBalancer, isApiBalancer } from "../../providers/engine/model/pools.ts";
 import type { Step } from "../../providers/engine/model/step.ts";
 import type { Change, Observation, World } from "../../providers/engine/model/world.ts";
 import { outlineOf } from "../../providers/engine/pages/outline.ts";
-import { filterKeys } from "../../providers/formats/collections.ts";
+import { filterKeys, mapValues } from "../../providers/formats/collections.ts";
 import { type HostAddresses, isReachable } from "../../providers/formats/facts.ts";
 import { addressesOf } from "../../providers/formats/roles.ts";
 import type { Settings } from "../../providers/formats/settings.ts";
@@ -255,6 +255,7 @@ export function hostStates(
   backups: Readonly<Record<string, number>>,
 ): HostState[] {
   const members = currentEtcdMembers(world, change);
+  const balancers = filterKeys(world.balancers, (name) => isApiBalancer(name, world, change));
   // A load balancer that is down is not a fault of a master, even of one on the same host.
   const isOfBalancer = (each: Finding) => partOf(rootOf(each))?.endsWith("balancer") && componentOf(each) !== "node";
   const ofStaying = findings.filter((each) => staysAs(each.host, change, "master") && !isFailedCheck(each));
@@ -274,9 +275,7 @@ export function hostStates(
       name,
       address,
       called: [...new Set([...(node === undefined ? [] : [node]), ...others])],
-      pools: Object.fromEntries(
-        Object.keys(world.balancers).map((balancer) => [balancer, poolState(balancer, name, world, change)]),
-      ),
+      pools: mapValues(balancers, (_facts, balancer) => poolState(balancer, name, world, change)),
       ...(backups[name] === undefined ? {} : { backup: new Date(backups[name]).toISOString() }),
       healthy: faults.length === 0,
       ...(own[0] && { fault: own[0].code === "not-checked" ? "unknown" : (partOf(own[0]) ?? "host") }),

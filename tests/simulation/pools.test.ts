@@ -1,6 +1,7 @@
 /** Tests pools that lose their last server, and pools whose servers a playbook has renumbered. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { noChangeOf } from "../../commands/doctor/diagnosis.ts";
 import { editHaproxies, site, addMaster, installCluster, reloadHaproxy } from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { parseServers } from "../../simulator/model/parsed.ts";
@@ -155,6 +156,22 @@ describe("a load balancer that serves only routers", () => {
     stack.deleteLine(lb0);
     await quickUp(stack);
     assert.match(await refusalOfUp(stack.deleteLine(masterName(3))), /balancer-forgotten:/);
+  });
+
+  it("is not among the masters' pools in doctor, and is not a fault of theirs", async () => {
+    const { hosts, problems } = await withRouters().doctor();
+    assert.deepEqual(problems, []);
+    assert.deepEqual(
+      hosts.map(({ pools, healthy }) => ({ pools, healthy })),
+      Array(4).fill({ pools: { [lb0]: "up" }, healthy: true }),
+    );
+  });
+
+  it("does not count in the diagnosis as a load balancer through which the kubelets still report", async () => {
+    const findings = await powerOff(withRouters(), lb0).runCommand(async (session) =>
+      session.chain.diagnose(await session.collectFacts(noChangeOf(session.settings))),
+    );
+    assert.equal(findings.find(({ host }) => host === lb0)?.part, "last-balancer");
   });
 
   it("is not offered in place of a dead load balancer of the API", async () => {

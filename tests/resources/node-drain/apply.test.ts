@@ -98,7 +98,8 @@ class FakeDrainCluster {
   }
   #balancer(lb: string): string {
     const text = this.files.get(lb) ?? "";
-    return probeOutput({ ...balancerParts(lb, text.includes("master3 ") ? 4 : 3), "config:1": text });
+    const withoutApi = text.includes(":8443") ? {} : { listening: "State  Recv-Q Send-Q\n" };
+    return probeOutput({ ...balancerParts(lb, text.includes("master3 ") ? 4 : 3), "config:1": text, ...withoutApi });
   }
   #cluster(): string {
     const nodes = Object.keys(mastersOf(4)).map((name) => readyNodeRow(name, name === node && this.cordoned));
@@ -391,6 +392,15 @@ describe("a blocked drain without a rollback", () => {
 
 describe("a blocked drain with a rollback", () => {
   const of = withBlockedDrain("put-back");
+
+  it("leaves a load balancer that serves only routers alone, and asks for no manual step there", async () => {
+    const routers = "listen apps\n    bind *:443\n    server node0 192.168.55.31:443 check\n";
+    fakeCluster.files.set(lb1, routers);
+    const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));
+    assert.match(message, new RegExp(`${node} is back in the pools of ${lb0}`));
+    assert.doesNotMatch(message, /lb-1/);
+    assert.equal(fakeCluster.files.get(lb1), routers);
+  });
 
   it("uncordons the Node, restores and verifies the same server lines, and the next run removes them again", async () => {
     const message = await failureWithFakeClock(() => applyDrainPlan(fakeCluster, of));

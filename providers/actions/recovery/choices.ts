@@ -42,7 +42,8 @@ export function recoveryChoices(survey: RecoverySurvey, ranking = rankSources(su
   const request = { ...record.request, gone, leaveOut: record.request.leaveOut.filter((name) => !gone.includes(name)) };
   const copy = record.isRestored ? undefined : ranking.copyOf(request.source);
   if (contested.length > 0) {
-    const old = newestMember(ranking, contested);
+    const newest = newestMember(ranking, contested);
+    const old = newest && isOutvoted(newest, ranking) ? undefined : newest;
     const current = ranking.copies.find((other) => other.isCurrent && other.source && !contested.includes(other.name));
     const kept = copy && isOutvoted(copy, ranking) && current?.source ? current : copy;
     const source = kept?.source ?? request.source;

@@ -84,9 +84,9 @@ function* refuseWithQuorum(survey: RecoverySurvey, scope: RecoveryScope) {
   if ("member" in buildFrom) {
     // A member of the quorum has all data, so it is the way to end a recovery that is no longer needed,
     // and to rebuild the masters of a healthy external etcd.
-    if (contestedHosts(world).includes(buildFrom.member)) return;
     const ranking = rankSources(survey);
     const copy = ranking.copyOf(buildFrom);
+    if (contestedHosts(world).includes(buildFrom.member) && !(copy && isOutvoted(copy, ranking))) return;
     const isNeeded = unfinishedRecovery(world) ?? (hasNoMaster || clustersToChooseFrom(survey).length > 0);
     if (status === "unknown" || (isNeeded && copy && !isOutvoted(copy, ranking))) return;
   }

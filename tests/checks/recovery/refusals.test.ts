@@ -1,6 +1,7 @@
 /** A recovery must not discard the data of a working cluster, or start a second cluster beside the old one. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { recoveryChoices } from "../../../providers/actions/recovery/choices.ts";
 import { decideScope } from "../../../providers/actions/recovery/scope.ts";
 import type { RecoverySurvey } from "../../../providers/actions/recovery/survey.ts";
 import {
@@ -192,7 +193,20 @@ describe("after a gone host has come back, the check", () => {
     withRecordedRecovery(recovered, { ...finishedRecovery, lost }),
     withEtcd(worldWithQuorum, { healthy: false }),
   );
+  // The others have regained the old cluster's quorum before the recovery replaced their data.
+  const outvoted = withRecordedRecovery(withCrashedMembers(worldWithQuorum, 2), { request, members: [m0, m1], lost });
+  it("is not offered a host that lags behind its own cluster's quorum", () => {
+    const purposesIn = (world: World) => recoveryChoices(surveyOf(world)).map(({ purpose }) => purpose);
+    assert.deepEqual([contested, outvoted].map(purposesIn), [["keep old", "keep recovered"], ["keep recovered"]]);
+  });
   checkCases([
+    [
+      "that host if its own cluster has a quorum without it",
+      outvoted,
+      recoveryRequestFrom({ member: m2 }),
+      /^quorum-present/,
+    ],
+    ["a member of that quorum", outvoted, recoveryRequestFrom({ member: m1 })],
     ["the unfinished recovery", contested, fromMember, /^gone-host-revived: master-2/],
     [
       "that host for its unreadable data, not for the other cluster's quorum",

@@ -51,7 +51,7 @@ const folderNotFound = 3;
 const withoutCredentials = (text: string): string =>
   text.replaceAll(/\bhttps?:\/\/[^\s"]+/g, (url) => url.replace(/\?.*/, "").replace(/\/\/[^/]*@/, "//"));
 
-const installRclone = "Install rclone 1.60 or later.";
+const installRclone = "Install rclone 1.57 or later.";
 
 const fixesByCause: readonly (readonly [RegExp, string])[] = [
   [/not on the PATH/, installRclone],

@@ -208,7 +208,7 @@ test("an rclone without SHA-256 lists the sets, but uploads none", async (t) => 
   chmodSync(join(old, "rclone"), 0o755);
   process.env["PATH"] = `${old}:${path}`;
   t.after(() => (process.env["PATH"] = path));
-  await assert.rejects(project.night(2), /rclone 1\.55 cannot verify an upload\..* Install rclone 1\.60/);
+  await assert.rejects(project.night(2), /rclone 1\.55 cannot verify an upload\..* Install rclone 1\.57/);
   assert.deepEqual([await project.offSite(), filesBelow(bucket)], [[first], before]);
 });
 

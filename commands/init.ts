@@ -12,7 +12,7 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { backupKeyName, ignoreInGit, ignoreState } from "../providers/remote/machine/git-ignore.ts";
 import { terminalColumns } from "../providers/remote/machine/terminal.ts";
 import { pulumiWithState } from "../tools/engine.ts";
-import { findLocalBackend } from "../tools/local-state.ts";
+import { describeBackend, findLocalBackend } from "../tools/local-state.ts";
 import { parseRemotePath } from "./init/ansible-machine.ts";
 import { configText, ignoreText, programText, projectText } from "./init/files.ts";
 import { restoredPaths, unpackProject } from "./init/from-backup.ts";
@@ -116,6 +116,7 @@ async function createProject(stack: string, config: string, text: string): Promi
   ignoreInGit(".", ["node_modules/", `/${backupKeyName}`]);
   ignoreState(process.cwd());
   await createStack(stack);
+  console.log(describeBackend(process.cwd(), process.env));
   // Keep what pulumi has just written to the file, which is the salt for the stack's secrets.
   appendFileSync(config, text);
   suggestRun(process.env["PULUMI_STACK"] ? { stack } : { chosenStack: stack }, process.cwd());

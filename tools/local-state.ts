@@ -16,16 +16,31 @@ import { backendFolderOf, findProjectFolder, readProject } from "../providers/re
 export type LocalBackend = Readonly<{ url: string; folder: string; project: string }>;
 type LocalStack = Readonly<{ name: string; state: string; history: string; locks: string }>;
 
-/** Chooses the backend as Pulumi does in `cwd`. Returns undefined unless it is local. */
+/** Chooses the backend as Pulumi does in `cwd`. @throws Error if the project or Pulumi's login cannot be read */
+function chooseBackend(cwd: string, env: NodeJS.ProcessEnv): { url: string; source: string; project: string } {
+  const { name: project, backendUrl } = readProject(findProjectFolder(cwd));
+  if (env["PULUMI_BACKEND_URL"]) return { url: env["PULUMI_BACKEND_URL"], source: "PULUMI_BACKEND_URL", project };
+  if (backendUrl) return { url: backendUrl, source: "Pulumi.yaml", project };
+  const home = env["PULUMI_CREDENTIALS_PATH"] || env["PULUMI_HOME"] || join(userInfo().homedir, ".pulumi");
+  return { url: parseFile(join(home, "credentials.json"))?.current ?? "", source: "your last `pulumi login`", project };
+}
+
+/** Says where a stack's state is stored, and why. The query or the user part of a URL can be a credential. */
+export function describeBackend(cwd: string, env: NodeJS.ProcessEnv): string {
+  const { url = "", source = "" } = tryOrUndefined(() => chooseBackend(cwd, env)) ?? {};
+  if (url === "") return "Could not find out where the stack's state is stored. `pulumi whoami --verbose` shows it.";
+  const shown = url.replace(/^(?!file:)([^/]*\/\/).*@/s, "$1").replace(/\?.*/s, "");
+  return escapeControls(`The stack's state is stored in ${shown}, from ${source}.`);
+}
+
+/** Returns undefined unless the backend that Pulumi uses in `cwd` is local. */
 export const findLocalBackend = (cwd: string, env: NodeJS.ProcessEnv): LocalBackend | undefined =>
   tryOrUndefined(() => {
-    const { name, backendUrl } = readProject(findProjectFolder(cwd));
-    const home = env["PULUMI_CREDENTIALS_PATH"] || env["PULUMI_HOME"] || join(userInfo().homedir, ".pulumi");
-    const url = env["PULUMI_BACKEND_URL"] || backendUrl || parseFile(join(home, "credentials.json"))?.current || "";
+    const { url, project } = chooseBackend(cwd, env);
     const folder = backendFolderOf(cwd, url);
     // Without this option, Pulumi rewrites an `.attrs` file in place with each file.
     const option = /[?&]metadata=/.test(url) ? "" : `${url.includes("?") ? "&" : "?"}metadata=skip`;
-    return folder === undefined ? undefined : { url: url + option, folder: join(folder, ".pulumi"), project: name };
+    return folder === undefined ? undefined : { url: url + option, folder: join(folder, ".pulumi"), project };
   });
 
 const filesIn = (folder: string, pattern: RegExp, recursive = false): string[] =>

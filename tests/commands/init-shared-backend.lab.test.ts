@@ -31,6 +31,7 @@ test("init refuses a stack that has other masters, and leaves no file", async ()
   };
   const first = init("a0");
   assert.equal(first.status, 0, first.stderr);
+  assert.ok(first.stdout.includes(`state is stored in file://${shared}/state, from PULUMI_BACKEND_URL.`), first.stdout);
 
   const pulumi = (...args: string[]) => runCli(["stack", ...args, "--stack", "prod", "-C", first.folder], environment);
   const state = JSON.parse(pulumi("export").stdout) as { deployment: object };

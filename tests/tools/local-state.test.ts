@@ -5,7 +5,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import zlib, { gzipSync, zstdCompressSync } from "node:zlib";
-import { findLocalBackend, keepGoodStates, repairStates } from "../../tools/local-state.ts";
+import { describeBackend, findLocalBackend, keepGoodStates, repairStates } from "../../tools/local-state.ts";
 import { putFilesIn } from "../remote/home.ts";
 
 const state = "stacks/p/prod.json";
@@ -129,4 +129,19 @@ test("a local backend gets metadata=skip, wherever its URL is set", (t) => {
   assert.equal(urlWith("file:///a?no_tmp_dir=1"), "file:///a?no_tmp_dir=1&metadata=skip");
   assert.equal(urlWith("file:///a?metadata=skip"), "file:///a?metadata=skip");
   assert.equal(urlWith("s3://bucket"), undefined);
+});
+
+test("the backend is described with what chose it, and without credentials", (t) => {
+  const { folder, write } = backendIn(t);
+  const described = (PULUMI_BACKEND_URL = ""): string =>
+    describeBackend(folder, { PULUMI_HOME: folder, PULUMI_BACKEND_URL });
+  assert.match(described(), /^Could not find out/);
+  write({ "credentials.json": '{ "current": "https://api.example.com" }' });
+  assert.match(described(), / in https:\/\/api\.example\.com, from your last `pulumi login`\.$/);
+  write({ "Pulumi.yaml": "name: p\nbackend: { url: file://./state?metadata=skip }" });
+  assert.match(described(), / in file:\/\/\.\/state, from Pulumi\.yaml\.$/);
+  assert.match(
+    described("postgres://ops:se/c@ret@db/state?password=secret"),
+    / in postgres:\/\/db\/state, from PULUMI_/,
+  );
 });

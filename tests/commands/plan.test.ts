@@ -1,10 +1,11 @@
 /** Tests the options of `plan`, `doctor` and `up --approved`. */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parseApprovedOption, upApproved } from "../../commands/approved.ts";
+import { printOrWrite } from "../../commands/command-line.ts";
 import { planFileVariable } from "../../providers/engine/lifecycle/approval.ts";
 import { planDocument } from "../../providers/engine/pages/document.ts";
 import { approvedPlanEnvVar } from "../../providers/remote/record/origin.ts";
@@ -75,3 +76,13 @@ test("an approved run that succeeds without making a plan is reported as failed"
     upApproved("7f3a-91c2-0b5d", () => Promise.resolve(0)),
     /The preview made no plan/,
   ));
+
+test("only its owner can read a new file from --output", (t) => {
+  const [folder, umask] = [mkdtempSync(join(tmpdir(), "output-")), process.umask(0o022)];
+  t.after(() => {
+    process.umask(umask);
+    rmSync(folder, { recursive: true });
+  });
+  printOrWrite("the plan", join(folder, "plan.md"));
+  assert.equal(statSync(join(folder, "plan.md")).mode & 0o777, 0o600);
+});

@@ -1,6 +1,6 @@
 /** Tests what the audit record says about runs of plain `pulumi` and of our commands, in a git checkout. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test";
 import { LocalWorkspace } from "@pulumi/pulumi/automation/index.js";
 import { writeDemoFiles } from "../../commands/demo/files.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
+import { programRoot } from "../../providers/formats/text/own-command.ts";
 import { simulatedStack } from "../../providers/remote/machine/simulation.ts";
 import { projectCommit } from "../../providers/remote/record/origin.ts";
 import { installCluster } from "../../simulator/model/install.ts";
@@ -110,4 +111,25 @@ test("the record has the stack, commit, CI job, risks and saved plan of each run
     assert.match(cli(command, "--html"), /<h1>[^<]*tack simulated/);
     assert.equal((JSON.parse(cli(command, "--json")) as Run)["stack"], simulatedStack);
   }
+});
+
+test("the record of a program with only a standalone backup has the stack", async (context) => {
+  const project = new SimulatedProject(temporaryFolder(context));
+  const { folder } = project;
+  writeDemoFiles(folder);
+  project.reset(installCluster());
+  const classes = JSON.stringify(join(programRoot, "components/resource-classes.ts"));
+  const source = `import { EtcdSnapshot } from ${classes};\nexport default () => void new EtcdSnapshot("before", {});\n`;
+  writeFileSync(join(folder, "start.mjs"), source);
+  writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
+  appendFileSync(join(folder, "Pulumi.yaml"), "main: start.mjs\n");
+  // Neither an option nor the only stack file shows which stack is selected.
+  writeFileSync(join(folder, "Pulumi.other.yaml"), "config: {}\n");
+  const { program, env } = await pulumiProgram();
+  const options = { cwd: folder, env: { ...process.env, ...env, PULUMI_CONFIG_PASSPHRASE: "" } };
+  execFileSync(program, ["stack", "init", simulatedStack], options);
+  const up = spawnSync(program, ["up", "--yes", "--skip-preview"], { ...options, encoding: "utf8" });
+  assert.equal(up.status, 0, up.stdout + up.stderr);
+  const { stdout } = runCli(["record", "--archive", join(folder, "backups")]);
+  assert.match(stdout, /^ +take backups .*\n +stack simulated, by /m);
 });

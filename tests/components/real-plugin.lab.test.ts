@@ -18,15 +18,15 @@ const poolProgram = `
 import { Provider } from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { CommandPool } from ${JSON.stringify(join(repositoryRoot, "components/command-pool.ts"))};
+import { ProgramSettings } from ${JSON.stringify(join(repositoryRoot, "components/program-settings.ts"))};
 const config = new pulumi.Config();
-const args = {
-  kind: "command",
-  set: "sh ./set.sh",
-  verify: "sh ./verify.sh",
-  environment: { TOKEN: config.require("token") },
-  servers: config.requireObject("servers"),
-};
-export const { pools } = new CommandPool("f5", args, { provider: new Provider("command") });
+const environment = { TOKEN: config.requireSecret("token") };
+const settings = new ProgramSettings({
+  masters: config.requireObject("masters"),
+  inventory: { path: "./hosts" },
+  loadBalancers: { f5: { kind: "command", set: "sh ./set.sh", verify: "sh ./verify.sh", environment } },
+});
+export const { pools } = new CommandPool("f5", settings, { provider: new Provider("command") });
 `;
 const projectFiles = {
   "Pulumi.yaml":
@@ -84,8 +84,8 @@ test(
     for (const [name, text] of Object.entries(projectFiles)) writeFileSync(at(name), text);
     await fine("stack", "init", "real");
     await fine("config", "set", "--secret", "token", token);
-    await fine("config", "set", "--path", "servers.a", "10.0.0.1:8443");
-    await fine("config", "set", "--path", "servers.b", "10.0.0.2:8443");
+    await fine("config", "set", "--path", "masters.a.address", "10.0.0.1");
+    await fine("config", "set", "--path", "masters.b.address", "10.0.0.2");
 
     const previewed = await fine("preview", "--diff", "--non-interactive");
     assert.match(previewed, /10\.0\.0\.2:8443/);
@@ -96,7 +96,7 @@ test(
     await fine(...up);
     assert.deepEqual(did().length, 2);
 
-    await fine("config", "rm", "--path", "servers.b");
+    await fine("config", "rm", "--path", "masters.b");
     writeFileSync(at("broken"), "");
     const failed = await pulumi(...up);
     assert.notEqual(failed.code, 0);

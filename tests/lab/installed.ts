@@ -20,6 +20,7 @@ import { everyHost, isMasterName, labHosts, qualifiedName, sshAddress, workerHos
 import { labEnvironment } from "../../lab/lab.ts";
 import { hasAddedNodes } from "../../lab/nodes.ts";
 import { savedOptions, stackFiles } from "../../lab/stack.ts";
+import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { checkoutFiles, hashOfFiles } from "../../scripts/testing/source-tree.ts";
 import { cacheFolder } from "../../tools/requirements.ts";
 import { runExclusively } from "../../tools/run-exclusively.ts";
@@ -107,7 +108,8 @@ function copyOfCheckout(name: string, paths: readonly string[]): string {
 /** Packs this checkout, as a new user would in a fresh clone. The tarball is reused until a file changes. */
 export async function tarball(): Promise<string> {
   const files = checkoutFiles().filter((path) => !path.startsWith("tests/"));
-  const cache = join(cacheFolder(), "packed");
+  // A new tarball replaces only those of this checkout, because another checkout may be using its own.
+  const cache = join(cacheFolder(), "packed", `checkout-${sha256Hex(checkoutRoot).slice(0, 12)}`);
   const folder = join(
     cache,
     hashOfFiles(files, (path) => readFileSync(join(checkoutRoot, path))),

@@ -70,7 +70,8 @@ const runOriginFields: FieldTexts = {
   commit:
     "The commit at which the project is checked out. Absent if git finds none. The commit and the CI variables are recorded as the run finds them, so whoever controls the job can set them.",
   author: "The author of that commit.",
-  stackFile: "The stack's configuration compared with that commit. Other files are not compared.",
+  stackFile:
+    "The stack's configuration compared with that commit. Other files are not compared. Without `commit`, it means that git failed.",
   job: "The CI job: `CI_JOB_URL`, the URL of a GitHub Actions run, or `BUILD_URL`, without credentials and query. Otherwise `CI_JOB_ID`, `GITHUB_RUN_ID` or `BUILD_TAG`.",
   ciUser:
     "The CI user: `GITLAB_USER_LOGIN`, `GITHUB_TRIGGERING_ACTOR`, `GITHUB_ACTOR`, or `BUILD_USER_ID` from Jenkins's Build User Vars plugin.",
@@ -231,7 +232,7 @@ const recordFormat: FormatText = {
         "How the run finished, as text: `done`, `failed`, `interrupted` or `stopped because pulumi exited`, or a text that starts with `killed`, `still running` or `unknown`. The number of missing lines may follow.",
       operations: "What the run was meant to do. It may not have completed that.",
       "operations.name":
-        "One of the plan's names: `retire`, `add`, `move`, `restore` (on the same machine), `replace` (on a new machine, from its backup), `adopt`, `rejoin`, `remove from etcd`, `retire nodes`, `take backups` and `repair drift`. The other names are `recover etcd`, `restore files`, `preliminary run` and `unknown`. For runs of 0.16.0 and earlier, the name follows from the steps. The adoption of a cluster then appears as `take backups`, and a run whose steps leave it open as `unknown`, with a `text` that starts with `restore or replace`.",
+        "One of the plan's names: `retire`, `add`, `move`, `restore` (on the same machine), `replace` (on a new machine, from its backup), `adopt`, `rejoin`, `remove from etcd`, `retire nodes`, `take backups` and `repair drift`. The other names are `remove references`, `recover etcd`, `restore files`, `preliminary run` and `unknown`. For runs of 0.16.0 and earlier, the name follows from the steps. The adoption of a cluster then appears as `take backups`, and a run whose steps leave it open as `unknown`, with a `text` that starts with `restore or replace`.",
       "operations.hosts": "The hosts of the operation.",
       privateKeysSentTo: "The new machines to which this run began to copy a master's files.",
       steps: "The steps, in the order in which they started. One that did not finish has no `result`.",

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { blocksOf, missingLine } from "./lab/document.ts";
 import { FakeShellHost } from "./support/fake-host.ts";
+import { FakeMasters } from "./support/restore-etcd.ts";
 
 const root = join(import.meta.dirname, "..");
 
@@ -59,14 +60,6 @@ describe("the manual's blocks, pasted into root's shell", () => {
     );
   });
 
-  it("stop a pod although an earlier attempt left a copy of its manifest", () => {
-    host.file("etc/origin/node/pods/etcd.yaml", "live");
-    host.file("etc/origin/node/pods-stopped/etcd.yaml", "earlier");
-    const [stop = ""] = /^stop\(\) \{$[^]*?^\}$/m.exec(blocks.map(({ text }) => text).join("")) ?? [];
-    paste(`${stop}\nstop etcd\n`);
-    assert.equal(host.read("etc/origin/node/pods-stopped/etcd.yaml"), "live");
-  });
-
   it("unpack SELinux labels, because `cp -a` would otherwise take the label of /root into /etc", () => {
     const unpacking = blocks.flatMap(({ text }) => (text.includes("cp -a") ? (text.match(/^tar -x.*/gm) ?? []) : []));
     assert.equal(unpacking.length, 2);
@@ -87,6 +80,16 @@ const linesThatMayAsk = (files: readonly string[]): string[] =>
 
 it("no cp, mv or rm in the manual asks a question", () =>
   assert.deepEqual(linesThatMayAsk(["README.md", "SECURITY.md", ...globSync("docs/**/*.md", { cwd: root })]), []));
+
+it("examples/restore-etcd.sh stops a pod although an earlier attempt left a copy of its manifest", (context) => {
+  const masters = new FakeMasters(["a"]);
+  context.after(() => masters.remove());
+  const manifest = masters.read("a/etc/origin/node/pods/etcd.yaml");
+  masters.file("a/etc/origin/node/pods-stopped/etcd.yaml", "earlier");
+  const { code, output } = masters.restore();
+  assert.equal(code, 0, output);
+  assert.equal(masters.read("a/etc/origin/node/pods/etcd.yaml"), manifest);
+});
 
 it("no cp, mv or rm that a message offers for pasting asks a question", () => {
   // Scripts run without aliases, and a plan only describes them.

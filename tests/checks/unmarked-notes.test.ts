@@ -1,10 +1,10 @@
 /** Compares how this program and a real bash read a comment in etcd.conf that lacks its `#`. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { after, it } from "node:test";
 import { effectiveAssignment, findUnmarkedComments } from "../../providers/formats/shell-assignments.ts";
 import { FakeShellHost } from "../support/fake-host.ts";
 import { preflightTexts } from "../support/preflight.ts";
+import { FakeMasters } from "../support/restore-etcd.ts";
 import { master, mastersOf, removalPlanOf, withFile } from "../support/world.ts";
 
 const host = new FakeShellHost();
@@ -73,11 +73,12 @@ it("the preview shows the hosts, file and line, but never the text", () => {
   assert.doesNotMatch(notes.join("\n"), /LABCANARY/);
 });
 
-it("the etcd rebuild in docs/restore-files.md does not execute a comment that lacks its #", async () => {
-  const page = readFileSync(new URL("../../docs/restore-files.md", import.meta.url), "utf8");
-  const reader = /^etcd_conf\(\).*/m.exec(page)?.[0].replace("/etc/etcd/", '"$HERE"/') ?? assert.fail();
-  host.fake("restart", "echo restarted");
-  host.file("etcd.conf", 'restart after a change\nA=1\r\nNote: don\'t (ever)\nexport B="x y" # z\n');
-  const answer = await host.run(`set -e\n${reader}\netcd_conf; echo "$A,$B"`, "bash");
-  assert.deepEqual(answer, { code: 0, stdout: "1,x y\n", stderr: "" });
+it("examples/restore-etcd.sh does not execute a comment that lacks its #", (context) => {
+  const masters = new FakeMasters(["a"]);
+  context.after(() => masters.remove());
+  masters.fake("restart", 'touch "$HERE/restarted"');
+  const notes = 'restart after a change\nNote: don\'t (ever)\n[cluster]\nexport ETCD_NAME="x y" # z\nETCD_WAL_DIR=\r\n';
+  masters.file("a/etc/etcd/etcd.conf", masters.read("a/etc/etcd/etcd.conf") + notes);
+  assert.match(masters.restore({ answer: "no" }).output, /member x y, data in \S+\/data\n/);
+  assert.deepEqual(masters.list(".", /restarted/), []);
 });

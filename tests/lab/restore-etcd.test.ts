@@ -1,4 +1,7 @@
-/** Destroys etcd's data on every master, then runs the commands of docs/restore-files.md verbatim. */
+/**
+ * Runs the manual's commands for files and CAs verbatim. Then destroys etcd's data on every master, and restores it with
+ * examples/restore-etcd.sh, whose first run is interrupted.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -11,12 +14,14 @@ import { type DocumentBlock, blocksOf, filledIn, missingLine } from "./document.
 import { type PulumiRun, TestStack, labEtcdctl, eventually, runScriptOn } from "./stack.ts";
 
 const etcdMasters = ["master-0", "master-1", "master-2", "master-3"];
-const others = etcdMasters.slice(1);
 const documentFolder = join(stackFiles.config, "..", "restore-document");
 const blocks = blocksOf(join(import.meta.dirname, "..", "..", "docs/restore-files.md"));
+const sshConfig = join(documentFolder, "ssh_config");
 let stack: TestStack;
+let backupArguments: string[];
 let revision: string;
 let count: string;
+let savedV2Values: string[];
 /** The values that an administrator would give to the variables at the top of each part. */
 let values: Record<string, string>;
 
@@ -57,18 +62,14 @@ before(async () => {
   await runScriptOn("master-0", "oc create configmap too-late -n demo --from-literal=is=lost");
   rmSync(documentFolder, { recursive: true, force: true });
   mkdirSync(documentFolder, { mode: 0o700 });
-  const ssh = join(documentFolder, "ssh_config");
   const names = Object.entries(hosts).map(([host, address]) => `Host ${qualifiedName(host)}\n  HostName ${address}\n`);
   writeFileSync(
-    ssh,
+    sshConfig,
     `${names.join("")}Host *\n  User root\n  IdentityFile ${stackFiles.key}\n  UserKnownHostsFile ${stackFiles.knownHosts}\n  BatchMode yes\n`,
   );
+  backupArguments = ["--snapshot", snapshot.archive, "--v2", snapshot.v2.archive];
   values = {
-    first: qualifiedName("master-0"),
-    others: `"${others.map(qualifiedName).join(" ")}"`,
-    snapshot: snapshot.archive,
-    v2: snapshot.v2.archive,
-    ssh: `"-F ${ssh}"`,
+    ssh: `"-F ${sshConfig}"`,
     host: qualifiedName("master-1"),
     new_first: qualifiedName("master-2"),
     archive: backups[qualifiedName("master-1")]?.archive ?? "",
@@ -93,15 +94,8 @@ function runBlockHere(block: DocumentBlock, more: Record<string, string> = {}): 
   });
 }
 
-/** Maps each `on=…` value in the document to lab hosts. */
-const blockHosts: Record<string, readonly string[]> = {
-  host: ["master-1"],
-  "new-first": ["master-2"],
-  first: ["master-0"],
-  "each-master": etcdMasters,
-  "each-other": others,
-  "every-host": [...etcdMasters, "node-0"],
-};
+/** Maps each `on=…` value in the document to a lab host. */
+const blockHosts: Record<string, string> = { host: "master-1", "new-first": "master-2" };
 
 async function runBlock(block: DocumentBlock, more?: Record<string, string>): Promise<void> {
   const check = (place: string, ran: PulumiRun) => {
@@ -109,20 +103,35 @@ async function runBlock(block: DocumentBlock, more?: Record<string, string>): Pr
     const message = `docs/restore-files.md:${block.line} on ${place} (exit ${ran.code}): ${ran.output}`;
     console.log(`docs/restore-files.md:${block.line} on ${place}: ${ran.took.toFixed(1)} s`);
     assert.equal(lacks, undefined, message);
-    assert.doesNotMatch(ran.output, /NOT (YET|WRITTEN)|not found|syntax error/, message);
+    assert.doesNotMatch(ran.output, /not found|syntax error/, message);
   };
   if (block.on === "here") {
     check("here", await runBlockHere(block, more));
     return;
   }
-  const env = ["etcd", "v2"].includes(block.part) ? ". /root/etcd-rebuild/env\n" : "";
-  const hosts = blockHosts[block.on] ?? [];
-  assert.ok(hosts.length > 0, `docs/restore-files.md:${block.line}: where is ${block.on}?`);
-  const single = async (host: string) =>
-    check(host, await runScriptOn(host, `sh -s <<'PASTED'\n${host === "node-0" ? "" : env}${block.text}PASTED\n`));
-  // The document says when the hosts must be handled one after the other.
-  if (block.on === "each-master") await Promise.all(hosts.map(single));
-  else for (const host of hosts) await single(host);
+  const host = blockHosts[block.on];
+  assert.ok(host, `docs/restore-files.md:${block.line}: where is ${block.on}?`);
+  check(host, await runScriptOn(host, `sh -s <<'PASTED'\n${block.text}PASTED\n`));
+}
+
+/** Runs the script and confirms its plan. Presses Ctrl-C as soon as the output has the text `interruptAt`. */
+function restoreEtcd({ interruptAt, config = sshConfig }: { interruptAt?: string; config?: string } = {}) {
+  const started = Date.now();
+  const script = join(import.meta.dirname, "../../examples/restore-etcd.sh");
+  const args = [...backupArguments, "--ssh-config", config, ...etcdMasters.map(qualifiedName)];
+  const child = spawn(script, args, { detached: true });
+  child.stdin.end("restore\n");
+  let output = "";
+  const isDue = (): boolean => interruptAt !== undefined && output.includes(interruptAt);
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding("utf8").on("data", (part: string) => {
+      const wasDue = isDue();
+      output += part;
+      if (!wasDue && isDue() && child.pid !== undefined) process.kill(-child.pid, "SIGINT");
+    });
+  return new Promise<PulumiRun>((resolve) =>
+    child.on("close", (code) => resolve({ code: code ?? -1, output, took: (Date.now() - started) / 1000 })),
+  );
 }
 
 test("the restore command restores files", async () => {
@@ -161,14 +170,32 @@ test("the CA can be restored on another first master", async () => {
 const destroy = `mv /etc/origin/node/pods/etcd.yaml /root/ && for i in $(seq 60); do pidof etcd >/dev/null || break; sleep 1; done
   pidof etcd || { rm -rf /var/lib/etcd/member; mkdir -p /var/lib/etcd/member/snap; echo garbage >/var/lib/etcd/member/snap/db; mv /root/etcd.yaml /etc/origin/node/pods/ && echo destroyed; }`;
 
-test("etcd is rebuilt from the snapshot after it was destroyed on every master", async () => {
-  const wanted = await v2Values("master-0");
+test("the script refuses an unknown host key, even if ssh is configured to accept it", async () => {
+  const config = `${sshConfig}-careless`;
+  const careless = `StrictHostKeyChecking no\nUserKnownHostsFile ${join(documentFolder, "no-keys")}\n`;
+  writeFileSync(config, careless + readFileSync(sshConfig, "utf8"));
+  const { code, output } = await restoreEtcd({ config, interruptAt: "Plan:" });
+  assert.equal(code, 1, output);
+  assert.match(output, /Host key verification failed[^]*Nothing was stopped/);
+});
+
+test("etcd is destroyed on every master, and its restore is interrupted after two members have started", async () => {
+  savedV2Values = await v2Values("master-0");
   const destroyed = await Promise.all(etcdMasters.map((host) => runScriptOn(host, destroy)));
   for (const { output } of destroyed) assert.equal(output, "destroyed\n");
-  const started = Date.now();
-  for (const block of blocks.filter(({ part }) => part === "etcd" || part === "v2")) await runBlock(block);
-  console.log(`etcd rebuilt: ${((Date.now() - started) / 1000).toFixed(0)} s`);
-  assert.deepEqual(await v2Values("master-3"), wanted);
+  const { code, output } = await restoreEtcd({ interruptAt: `${qualifiedName("master-2")}: joining` });
+  assert.equal(code, 1, output);
+  assert.match(output, /Error: Interrupted[^]*run the command again/);
+});
+
+test("… the same command then restores etcd from the snapshot", async () => {
+  const { code, output, took } = await restoreEtcd();
+  console.log(`${output}\netcd rebuilt: ${took.toFixed(0)} s`);
+  assert.equal(code, 0, output);
+  assert.doesNotMatch(output, /WARNING|no manifest/);
+  assert.deepEqual(await v2Values("master-3"), savedV2Values);
+  const [forNodes] = /^for unit [^]*?^done$/m.exec(output) ?? assert.fail(output);
+  assert.equal((await runScriptOn("node-0", `${forNodes}\nsystemctl is-active flanneld`)).output, "active\n");
 });
 
 test("… every member is healthy and holds what the snapshot held", async () => {
@@ -185,12 +212,12 @@ test("… every member is healthy and holds what the snapshot held", async () =>
     );
     assert.match(output, /^ok/);
     assert.match(output, /apiserver\.yaml\ncontroller\.yaml\netcd\.yaml\n/);
-    assert.match(output, /member\nmember\.before-rebuild-\S+\n/, "what was there is kept");
+    if (host === "master-0") assert.match(output, /^member\.abandoned-/m, "the first attempt's data is kept");
     const kept = await runScriptOn(
       host,
       "cat /var/lib/etcd/member.before-rebuild-*/snap/db; ls /etc/etcd/etcd.conf.before-*",
     );
-    assert.match(kept.output, /^garbage\n\/etc\/etcd\/etcd\.conf\.before-rebuild-/);
+    assert.match(kept.output, /^garbage\n\/etc\/etcd\/etcd\.conf\.before-rebuild-\S+\n$/);
   }
 });
 

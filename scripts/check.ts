@@ -1,5 +1,5 @@
-// `npm run check` checks types, lint, formatting and the host scripts. With `-- --fix`, it also fixes what it can.
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+// `npm run check` checks types, lint, formatting and the shell scripts. With `-- --fix`, it also fixes what it can.
+import { existsSync, globSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,6 +8,8 @@ import { Failed, runCommand } from "../tools/command.ts";
 import { main, showProgress } from "../tools/progress.ts";
 import { MissingRequirement } from "../tools/requirements.ts";
 import { hostScripts } from "./host-scripts.ts";
+
+const projectRoot = fileURLToPath(new URL("..", import.meta.url));
 
 /** The shellcheck warnings that do not apply to generated scripts, each with the reason. */
 const acceptedWarnings = {
@@ -25,6 +27,11 @@ const acceptedWarnings = {
 async function checkScripts(): Promise<void> {
   if (!existsSync("/usr/bin/shellcheck"))
     throw new MissingRequirement("shellcheck is not installed. Run `apt-get install shellcheck`, then try again.");
+  const examples = globSync("examples/**/*.sh", { cwd: projectRoot });
+  await runCommand("shellcheck", ["--severity=warning", "--format=gcc", ...examples], {
+    as: "shellcheck",
+    cwd: projectRoot,
+  });
   const folder = mkdtempSync(join(tmpdir(), "host-scripts-"));
   try {
     const names = Object.entries(hostScripts()).map(([name, script]) => {
@@ -50,8 +57,6 @@ async function checkScripts(): Promise<void> {
     rmSync(folder, { recursive: true, force: true });
   }
 }
-
-const projectRoot = fileURLToPath(new URL("..", import.meta.url));
 
 /** Runs all checks in parallel, and prints the duration and findings of each. Returns false if any check fails. */
 export async function runChecks(fix = false): Promise<boolean> {

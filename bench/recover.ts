@@ -5,7 +5,11 @@
  * with `recover` and with a plain script. Each gets a new lab. The time runs from the confirmation to the first write
  * through a load balancer, so it includes the survey that `recover` repeats after its prompt.
  *
- * Target: the late recovery takes at most 1.25 times as long as the early one, and twice as long as the script.
+ * Before it starts etcd, `recover` checks twice that the gone hosts do not answer: in that survey, and at the point of
+ * no return. Each check waits for a timeout. The script has none, so the comparison with it leaves out their measured
+ * time. A third check follows the start of the API, and does not delay the write.
+ *
+ * Target: the late recovery takes at most 1.25 times as long as the early one, and 1.6 times as long as the script.
  */
 import { execFileSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -20,7 +24,7 @@ import { stackFiles } from "../lab/stack.ts";
 import { sshDriver } from "../providers/actions/apply-over-ssh.ts";
 import { clientUrl, memberCertificateOptions } from "../providers/cluster/etcd/shell.ts";
 import { flannelRestartCommand } from "../providers/cluster/flannel-restart.ts";
-import { Session } from "../providers/engine/lifecycle/session.ts";
+import { type Driver, Session } from "../providers/engine/lifecycle/session.ts";
 import { median } from "../providers/formats/collections.ts";
 import { retirementChain } from "../providers/resources/chain.ts";
 import { awaitLostQuorum, cutPower } from "../tests/lab/recovery.ts";
@@ -30,6 +34,10 @@ import { main } from "../tools/progress.ts";
 const [survivor, gone] = ["master-1", ["master-0", "master-2"]] as const;
 
 const lateSeconds = 600;
+
+const scriptBound = 1.6;
+
+const format = (seconds: number): string => `${seconds.toFixed(1)} s`;
 
 const onHost = async (host: string, script: string): Promise<void> =>
   assertSucceeded(await runScriptOn(host, `set -e\n${script}`));
@@ -71,7 +79,24 @@ async function secondsToFirstWrite(recover: () => Promise<unknown>): Promise<num
   return (ended - started) / 1000;
 }
 
-async function measure(method: "script" | "recover", outageSeconds: number): Promise<number> {
+/** Appends the seconds of each check for gone hosts to `checks`. Its observers work in parallel, and count once. */
+function driverTimingChecks(checks: number[]): Driver {
+  let [running, started] = [0, 0];
+  const openPorts: Driver["probes"]["openPorts"] = async (...args) => {
+    if (running === 0) started = Date.now();
+    running += 1;
+    try {
+      return await sshDriver.probes.openPorts(...args);
+    } finally {
+      running -= 1;
+      if (running === 0) checks.push((Date.now() - started) / 1000);
+    }
+  };
+  return { ...sshDriver, probes: { ...sshDriver.probes, openPorts } };
+}
+
+/** Returns the seconds to the first write, and those of each check for gone hosts after the confirmation. */
+async function measure(method: "script" | "recover", outageSeconds: number) {
   await resetLab({ masters: 3 });
   await cutPower(...gone);
   await Promise.all([awaitLostQuorum(survivor), sleep(outageSeconds * 1000)]);
@@ -82,13 +107,15 @@ async function measure(method: "script" | "recover", outageSeconds: number): Pro
     rollBack: false,
   };
   const settings = recoverySettings(settingsFromConfig(readStackConfig(stackFiles.config), {}), request.gone);
-  const session = new Session(retirementChain, settings, sshDriver, { only: "recover" });
+  const checks: number[] = [];
+  const session = new Session(retirementChain, settings, driverTimingChecks(checks), { only: "recover" });
   try {
     // The script waits for the plan too, so that both start equally long after the failure.
     const plan = await prepareRecovery(session, request);
     session.forget();
+    checks.length = 0;
     const withTool = async () => applyRecovery(session, await lockRecovery(session, plan));
-    return await secondsToFirstWrite(method === "script" ? recoverWithScript : withTool);
+    return { seconds: await secondsToFirstWrite(method === "script" ? recoverWithScript : withTool), checks };
   } finally {
     await session.close();
   }
@@ -101,13 +128,21 @@ await main(async () => {
       const early = await measure("recover", 0);
       const [late, script] = [await measure("recover", lateSeconds), await measure("script", lateSeconds)];
       console.log(
-        `recover at once ${early.toFixed(1)} s; after ten minutes ${late.toFixed(1)} s, and the script ${script.toFixed(1)} s`,
+        `recover at once ${format(early.seconds)}; after ten minutes ${format(late.seconds)}, and the script ${format(script.seconds)}`,
       );
-      toEarly.push(late / early);
-      toScript.push(late / script);
+      const [inSurvey, atNoReturn] = late.checks;
+      if (inSurvey === undefined || atNoReturn === undefined || late.checks.length !== 3)
+        throw new Error(`expected three checks for gone hosts, but measured ${late.checks.length}`);
+      const withoutChecks = late.seconds - inSurvey - atNoReturn;
+      console.log(
+        `the checks for gone hosts take ${format(inSurvey)} and ${format(atNoReturn)}; without them ${format(withoutChecks)}, ` +
+          `which is ${(withoutChecks / script.seconds).toFixed(2)} times the script (bound ${scriptBound})`,
+      );
+      toEarly.push(late.seconds / early.seconds);
+      toScript.push(withoutChecks / script.seconds);
     }
   } finally {
     await removeLab();
   }
-  return (median(toEarly) ?? Infinity) <= 1.25 && (median(toScript) ?? Infinity) <= 2 ? 0 : 1;
+  return (median(toEarly) ?? Infinity) <= 1.25 && (median(toScript) ?? Infinity) <= scriptBound ? 0 : 1;
 });

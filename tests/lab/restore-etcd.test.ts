@@ -11,7 +11,7 @@ import { qualifiedName } from "../../lab/cluster.ts";
 import { resetLab } from "../../lab/lab.ts";
 import { stackFiles } from "../../lab/stack.ts";
 import { type DocumentBlock, blocksOf, filledIn, missingLine } from "./document.ts";
-import { type PulumiRun, TestStack, labEtcdctl, eventually, runScriptOn } from "./stack.ts";
+import { type PulumiRun, TestStack, assertSucceeded, labEtcdctl, eventually, runScriptOn } from "./stack.ts";
 
 const etcdMasters = ["master-0", "master-1", "master-2", "master-3"];
 const documentFolder = join(stackFiles.config, "..", "restore-document");
@@ -249,4 +249,30 @@ test("… and the stack takes its first backup of the new cluster", async () => 
   const { etcd } = (await stack.outputs()) as { etcd: { members: Record<string, { id: string }> } };
   const listed = (await labEtcdctl("master-0", "member list")).output;
   for (const { id } of Object.values(etcd.members)) assert.ok(listed.includes(id), listed);
+});
+
+/** The first two steps that the script prints under "To undo the restore", for the copies of the last restore. */
+const undoSteps = `set -e; cd /etc/origin/node
+  mv pods/apiserver.yaml pods/controller.yaml pods/etcd.yaml pods-stopped/
+  while ss -ltn | grep -qE ':(2379|2380|8443|8444) '; do sleep 1; done
+  for path in /var/lib/etcd/member /etc/etcd/etcd.conf; do
+    mv "$path" "$path.undone" && mv "$(ls -d "$path".before-rebuild-* | tail -n 1)" "$path"
+  done`;
+
+test("the printed steps undo a restore, and bring back what it had discarded", async () => {
+  const marker = "oc get configmap discarded -n demo -o name";
+  assertSucceeded(await runScriptOn("master-0", "oc create configmap discarded -n demo"));
+  const { code, output } = await restoreEtcd();
+  assert.equal(code, 0, output);
+  assert.match(output, /To undo the restore:[^]*pods-stopped[^]*names back[^]*move the three manifests back/);
+  assert.match((await runScriptOn("master-1", marker)).output, /NotFound/);
+
+  for (const script of [undoSteps, "cd /etc/origin/node && mv pods-stopped/*.yaml pods/"])
+    for (const ran of await Promise.all(etcdMasters.map((host) => runScriptOn(host, script)))) assertSucceeded(ran);
+  for (const host of etcdMasters)
+    await eventually(`${host} serves the discarded object`, 360, async () => {
+      const health = await labEtcdctl(host, "endpoint health");
+      const found = health.code === 0 ? await runScriptOn(host, marker) : health;
+      return found.code === 0 ? undefined : found.output;
+    });
 });

@@ -10,7 +10,7 @@ import { writeDemoFiles } from "../../commands/demo/files.ts";
 import { sha256Hex } from "../../providers/formats/text/sha256.ts";
 import { programRoot } from "../../providers/formats/text/own-command.ts";
 import { simulatedStack } from "../../providers/remote/machine/simulation.ts";
-import { projectCommit } from "../../providers/remote/record/origin.ts";
+import { programVersion, projectCommit } from "../../providers/remote/record/origin.ts";
 import { installCluster } from "../../simulator/model/install.ts";
 import { SimulatedProject } from "../../simulator/pulumi-project.ts";
 import { pulumiProgram } from "../../tools/engine.ts";
@@ -53,6 +53,19 @@ test("the stack file is compared with the commit, also in a subfolder and if it 
     states.map(({ stackFile }) => stackFile),
     ["modified", "not committed", "unknown"],
   );
+});
+
+test("an edit of a stack's file is no change to the program, but any other edit is", async (context) => {
+  const folder = temporaryFolder(context);
+  const files = ["Pulumi.prod.yaml", "Pulumi.yaml"].map((name) => join(folder, name));
+  for (const file of files) writeFileSync(file, "config: {}\n");
+  const commit = commitFile(folder, ".");
+  const versions: string[] = [];
+  for (const file of files) {
+    appendFileSync(file, "# edited\n");
+    versions.push(await programVersion(folder));
+  }
+  assert.deepEqual(versions, [commit, `${commit}+changes`]);
 });
 
 test("the record has the stack, commit, CI job, risks and saved plan of each run", async (context) => {

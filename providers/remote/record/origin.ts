@@ -93,15 +93,15 @@ export function describeOrigin(env: OriginEnvironment = process.env): string {
 }
 
 /** Stack configuration files do not count as changes to the program, because users edit them for every run. */
-const programPathspec = [".", ":(exclude,glob)Pulumi.*.yaml"];
+const changeToProgram = /^.. (?!Pulumi\.[^/\n]*\.yaml$)/m;
 
 /** Returns the git commit (with `+changes` if files were modified), or the package version if git cannot be used. */
 export async function programVersion(folder: string = programRoot): Promise<string> {
   const [pathInRepo, commit] = (await runGit(folder, ["rev-parse", "--show-prefix", "HEAD"]))?.split("\n") ?? [];
   if (pathInRepo !== "" || commit === undefined || commit === "")
     return tryOrUndefined(() => `version ${packageVersion(folder)}`) ?? "unknown";
-  const gitStatus = await runGit(folder, ["status", "--porcelain", "--untracked-files=no", "--", ...programPathspec]);
-  return `${commit}${gitStatus === undefined ? ", perhaps with changes" : gitStatus === "" ? "" : "+changes"}`;
+  const status = await runGit(folder, ["status", "--porcelain", "--untracked-files=no"]);
+  return `${commit}${status === undefined ? ", perhaps with changes" : changeToProgram.test(status) ? "+changes" : ""}`;
 }
 
 export const packageVersion = (folder: string = programRoot): string =>

@@ -57,8 +57,8 @@ export const recordedFolder = "/home/admin/openshift-masters/.lab";
 
 const fileOf = (commit: string): string => join(import.meta.dirname, `../fixtures/states/${commit}.json.br`);
 
-/** Releases 0.14.0 and 0.15.0, whose recordings include the journals and a backup set. */
-export const fullyRecorded = ["2e9f8527", "97321498"] as const;
+/** Releases 0.14.0 to 0.16.0, whose recordings include the journals and a backup set. */
+export const fullyRecorded = ["2e9f8527", "97321498", "1b16eefd"] as const;
 
 /** A tar archive of one backup set and its manifests, laid out as in the `backup.archive` folder. */
 export const recordedBackupOf = (commit: string): string =>

@@ -103,7 +103,7 @@ export const pulumiCommandHelp = {
   "stack history": {
     what: "List the stack's updates: who changed what, and when",
     description: [
-      'Each update has a message that describes the change, and names the user, the machine and any confirmed or approved plan. "adopt …" means that the stack started to manage existing hosts. "retire …" means that hosts were retired. "bring back …" means that a retired master was restored.',
+      'Each update has a message that describes the change, and names the user, the machine and any confirmed or approved plan. "adopt …" means that the stack started to manage existing hosts. "retire …" means that hosts were retired. "restore …" means that an entry was put back; `record` shows whether that was on a new machine.',
       '"keep the masters, with a new machine for …" means that a new machine replaced a master under the same name. "keep the masters as they are" means that no host was added or removed.',
       "If you run Pulumi directly instead of through this program, the message is its -m or the subject of the last git commit. A run that was killed is missing here, but `record` has it.",
     ],
@@ -151,7 +151,7 @@ export const ownCommandHelp = {
       "Writes Pulumi.<stack>.yaml, Pulumi.yaml, index.js and .gitignore. Existing files are never overwritten, but missing patterns are appended to .gitignore. If you are not logged in to a Pulumi backend, the folder state/ is created for the Pulumi state.",
       "If any host is missing from your known_hosts files, the SSH host keys of all hosts are saved in ./known_hosts.",
       "The SSH settings are imported from the inventory, host_vars and group_vars. Missing settings come from the ANSIBLE_* environment variables and ansible.cfg.",
-      "One bastion can be imported from ProxyJump, -J or `ProxyCommand ssh -W` in Ansible's SSH arguments. If the connection needs ~/.ssh/config or a file given with `ssh -F`, this command adds `ssh.config` to the stack configuration.",
+      "One bastion can be imported from ProxyJump, -J or a ProxyCommand with ssh -W in Ansible's SSH arguments. If the connection needs ~/.ssh/config or a file given with -F, this command adds `ssh.config` to the stack configuration.",
       "Each host's IP address is looked up in this order: the `kubernetes` Service, openshift_ip, the Node object, the host itself. If a host has several IP addresses, the address closest to the first master's subnet is used.",
       "With --from-backup, the settings, host keys and inventory come from a backup set instead. They are used only after you have approved them.",
     ],
@@ -259,7 +259,7 @@ export const ownCommandHelp = {
   record: {
     what: "Show the audit record of the runs that changed something",
     description: [
-      'Lists the runs, or the steps of one run, and verifies that the audit record was not altered. The result of a run is "done" (nothing failed), "failed", "interrupted", or "stopped because pulumi exited".',
+      'Lists the runs, or the steps of one run, and verifies that the audit record was not altered. The result of a run is "done" (nothing failed), "failed", "interrupted", "killed", or "stopped because pulumi exited".',
       "For each run, the record has the stack, the operation, the approved plan, the accepted risks, the project's commit and its author, and the CI job and its user.",
     ],
     options: {

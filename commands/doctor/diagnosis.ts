@@ -126,7 +126,11 @@ export type Problem = z.infer<typeof problemSchema>;
 export type HostState = z.infer<typeof hostSchema>;
 export type RetirementAnswer = z.infer<typeof answerSchema>;
 
-const manualByCode = { ...manualLocationByCode, "run-unfinished": "docs/stopped-run.md" };
+const manualByCode = {
+  ...manualLocationByCode,
+  "run-unfinished": "docs/stopped-run.md",
+  "etcd-down": "docs/outage.md",
+};
 
 /** These codes say only that a part of a master fails, so that part is not listed as a result too. */
 const plainFaultCodes: readonly Finding["code"][] = [...healthComponents, "api-not-ready", "not-checked"];

@@ -186,6 +186,7 @@ describe("without a quorum", () => {
       /^etcd seems to have lost its quorum: 1 of 3 members is left\. First start .* Run `[^`]*recover`/,
     );
     assert.doesNotMatch(text, /To fix or accept/);
+    assert.equal(diagnosis.problems[0]?.manual, "docs/outage.md");
   });
 
   it("a refusal begins with it", async () => {

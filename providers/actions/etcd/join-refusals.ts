@@ -43,7 +43,7 @@ export function memberJoinRefusals(host: string, world: World, change: Change): 
   const explanation = {
     summary: `Adding ${host} as the second etcd member interrupts all writes.`,
     details:
-      "With two members, quorum needs both. etcd accepts no writes until the new member is running. If the new member never starts, you must restore etcd from a backup.",
+      "With two members, quorum needs both. etcd accepts no writes until the new member is running. If the new member never starts, you must recover etcd from the first member.",
     fix: `To continue anyway, acknowledge \`${secondMemberRisk}\`.`,
   };
   return [...healthRefusals, new Refusal(secondMemberRisk, explanation, { risks: [secondMemberRisk] })];

@@ -55,7 +55,7 @@ export const describeSource = (source: RecoveryRequest["source"]): string =>
 export const replacedDataSuffix = (set: string, after: string | undefined): string =>
   `.before-recovery-${set}-after-${after ?? "none"}`;
 
-const goingBack = `To use it, see ${manualPathInProject("docs/outage.md#what-is-kept")}.`;
+const goingBack = `To use it, see ${manualPathInProject("docs/outage.md#undo-a-recovery")}.`;
 
 export function listCopies(survey: RecoverySurvey): DataCopy[] {
   const hosts = Object.entries(survivingHosts(survey.world));

@@ -16,8 +16,9 @@ export let invocation: Invocation = { isOwnCli: false, isInstalled: true, isSimu
 
 export const setInvocation = (value: Invocation): void => void (invocation = value);
 
+const ownWords = "npm|npx|node|pulumi|openshift-masters|demo|backup|lock|stack|recover|plan|up|report";
 /** Matches our own commands, comments, options, YAML, quoted output and single words. */
-const harmless = /^(?:(?:npm|npx|node|pulumi|openshift-masters|demo|backup|lock|stack|recover) |[-#|<]|[\w.-]+:|\S*$)/;
+const harmless = new RegExp(String.raw`^(?:(?:${ownWords}) |[-#|<]|[\w.-]+:|\S*$)`);
 
 /** In a simulated project, turns a command of another program into a comment, because it would act on real machines. */
 export const disarm = (command: string): string =>

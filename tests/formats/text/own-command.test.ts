@@ -66,6 +66,8 @@ test("in a simulated project, only the commands of other programs become comment
     cliCommand("doctor"),
     pulumiCli("up"),
     "demo reset",
+    "plan --json",
+
     "--gone m0",
     "etcd: false",
     "host-gone:<host name>",

@@ -137,7 +137,8 @@ function restoreEtcd({ interruptAt, config = sshConfig }: { interruptAt?: string
 test("the restore command restores files", async () => {
   const spoilt = "/etc/origin/master/master-config.yaml";
   await runScriptOn("master-1", `echo '# spoilt' >> ${spoilt}; mv /etc/etcd/etcd.conf /root/`);
-  for (const block of blocks.filter(({ part }) => part === "tool")) await runBlock(block);
+  for (const block of blocks.filter(({ part }) => part === "tool"))
+    await runBlock(block, { files: `"${spoilt} /etc/etcd"` });
   const { output } = await runScriptOn(
     "master-1",
     `cmp /root/etcd.conf /etc/etcd/etcd.conf && echo same; stat -c '%a %U' /etc/etcd/etcd.conf; tail -qn 1 ${spoilt} ${spoilt}.before-restore-*; rm ${spoilt}.before-restore-*`,

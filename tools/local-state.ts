@@ -7,6 +7,7 @@ import { hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import zlib from "node:zlib";
 import { messageOf, tryOrUndefined } from "../providers/formats/text/explained-error.ts";
+import { withoutCredentials } from "../providers/formats/text/mask.ts";
 import { manualLink } from "../providers/formats/text/own-command.ts";
 import { escapeControls, sh } from "../providers/formats/text/quote.ts";
 import { isPidInUse } from "../providers/remote/machine/process.ts";
@@ -25,12 +26,11 @@ function chooseBackend(cwd: string, env: NodeJS.ProcessEnv): { url: string; sour
   return { url: parseFile(join(home, "credentials.json"))?.current ?? "", source: "your last `pulumi login`", project };
 }
 
-/** Says where a stack's state is stored, and why. The query or the user part of a URL can be a credential. */
+/** Says where a stack's state is stored, and why. */
 export function describeBackend(cwd: string, env: NodeJS.ProcessEnv): string {
   const { url = "", source = "" } = tryOrUndefined(() => chooseBackend(cwd, env)) ?? {};
   if (url === "") return "Could not find out where the stack's state is stored. `pulumi whoami --verbose` shows it.";
-  const shown = url.replace(/^(?!file:)([^/]*\/\/).*@/s, "$1").replace(/\?.*/s, "");
-  return escapeControls(`The stack's state is stored in ${shown}, from ${source}.`);
+  return escapeControls(`The stack's state is stored in ${withoutCredentials(url)}, from ${source}.`);
 }
 
 /** Returns undefined unless the backend that Pulumi uses in `cwd` is local. */

@@ -144,4 +144,5 @@ test("the backend is described with what chose it, and without credentials", (t)
     described("postgres://ops:se/c@ret@db/state?password=secret"),
     / in postgres:\/\/db\/state, from PULUMI_/,
   );
+  assert.match(described("postgres://db/state?user=ops@db&password=secret"), / in postgres:\/\/db\/state, from /);
 });

@@ -16,3 +16,7 @@ export function maskLine(line: string): string {
     .replace(/[A-Za-z0-9+/=]{60,}/g, "[masked]")
     .replace(secretAssignment, "$1[masked]");
 }
+
+/** The query or the user part of a URL can be a credential. */
+export const withoutCredentials = (url: string): string =>
+  url.replace(/\?.*/s, "").replace(/^(?!file:)([^/]*\/\/).*@/s, "$1");

@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { z } from "zod";
 import { parseConfigValue } from "../../formats/check-settings.ts";
 import type { Explanation } from "../../formats/text/explained-error.ts";
+import { withoutCredentials } from "../../formats/text/mask.ts";
 import { escapeAsOneLine } from "../../formats/text/quote.ts";
 import { Refusal } from "../../formats/text/refusal.ts";
 import { expandHome } from "./home.ts";
@@ -47,10 +48,6 @@ const minBytesPerSecond = 50_000;
 const queryIdleSeconds = 20;
 const folderNotFound = 3;
 
-/** The query or the user part of a URL can be a credential. */
-const withoutCredentials = (text: string): string =>
-  text.replaceAll(/\bhttps?:\/\/[^\s"]+/g, (url) => url.replace(/\?.*/, "").replace(/\/\/[^/]*@/, "//"));
-
 const installRclone = "Install rclone 1.57 or later.";
 
 const fixesByCause: readonly (readonly [RegExp, string])[] = [
@@ -65,7 +62,8 @@ const fixesByCause: readonly (readonly [RegExp, string])[] = [
 
 function explainFailure(error: ExecFileException, stderr: string, whyKilled: string): Omit<Explanation, "summary"> {
   // The last entry of the log repeats the last error, and may have several lines.
-  const entry = withoutCredentials(stderr.split(/^\d{4}\/\d\d\/\d\d [\d:]+ /m).at(-1) ?? "").trim();
+  const lastEntry = stderr.split(/^\d{4}\/\d\d\/\d\d [\d:]+ /m).at(-1) ?? "";
+  const entry = lastEntry.replaceAll(/\bhttps?:\/\/[^\s"]+/g, withoutCredentials).trim();
   const reasons: Readonly<Record<string, string>> = {
     ENOENT: "is not on the PATH",
     ERR_CHILD_PROCESS_STDIO_MAXBUFFER: `printed more than the limit of ${maxOutputBytes / 2 ** 20} MiB`,

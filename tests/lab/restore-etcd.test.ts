@@ -118,7 +118,9 @@ async function runBlock(block: DocumentBlock, more?: Record<string, string>): Pr
 function restoreEtcd({ interruptAt, config = sshConfig }: { interruptAt?: string; config?: string } = {}) {
   const started = Date.now();
   const script = join(import.meta.dirname, "../../examples/restore-etcd.sh");
-  const args = [...backupArguments, "--ssh-config", config, ...etcdMasters.map(qualifiedName)];
+  // The first master gets the backup, and another one joins, through sudo.
+  const logins = etcdMasters.map((host, at) => (at % 2 === 0 ? "ops@" : "") + qualifiedName(host));
+  const args = [...backupArguments, "--ssh-config", config, ...logins];
   const child = spawn(script, args, { detached: true });
   child.stdin.end("restore\n");
   let output = "";

@@ -92,6 +92,19 @@ on_master() {
     for pod in "${@:3}"; do [ ! -e "$1/$pod.yaml" ] || mv -f "$1/$pod.yaml" "$2/"; done
   }
 
+  # start_pods POD...: a new annotation makes a new pod, which does not wait for the old one's shutdown or back-off.
+  start_pods() {
+    key=openshift-masters/restarted
+    mark="$key: \"$(date +%s)-restore-etcd\""
+    for pod in "$@"; do
+      [ -e "$parked/$pod.yaml" ] || continue
+      edit="/^ +annotations:\s*\$/{n;s#^( +)[[:alpha:]]#\1$mark\n&#}"
+      ! grep -qE "^ +$key:" "$parked/$pod.yaml" || edit="s#^( +)$key:.*#\1$mark#"
+      sed -i --follow-symlinks -E "$edit" "$parked/$pod.yaml"
+    done
+    move_pods "$parked" "$pods" "$@"
+  }
+
   # is_mounted FOLDER MANIFEST: the path is absolute, and the pod mounts it from the host.
   is_mounted() {
     case $1 in /?*) ;; *) return 1 ;; esac
@@ -254,7 +267,7 @@ on_master() {
 
   # Old data is healthy too, so etcd must also hold the lock of the database in $data.
   start_etcd() {
-    move_pods "$parked" "$pods" etcd
+    start_pods etcd
     retry etcd3 "$my_url" endpoint health || fail "etcd is not healthy. Check the node service, and \`master-logs etcd etcd\`." "$@"
     locked=0
     [ ! -f "$data/member/snap/db" ] || flock -n "$data/member/snap/db" true || locked=$?
@@ -309,7 +322,7 @@ on_master() {
 
   start_api() {
     write_live_members "$my_url"
-    move_pods "$parked" "$pods" apiserver controller
+    start_pods apiserver controller
   }
   await_api() {
     retry is_api_ready || fail "The API is not ready on port $api_port. Check \`master-logs api api\`, and etcdClientInfo.urls in $config."

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { renameSync, rmSync } from "node:fs";
 import { afterEach, beforeEach, describe, it } from "node:test";
+import { parse } from "yaml";
+import { restartAnnotation } from "../../providers/cluster/master/restart-annotation.ts";
 import { FakeMasters } from "../support/restore-etcd.ts";
 
 describe("examples/restore-etcd.sh", () => {
@@ -61,6 +63,19 @@ describe("examples/restore-etcd.sh", () => {
     assert.match(masters.read(`a/etc/etcd/${masters.list("a/etc/etcd", /before-rebuild/).join()}`), /CLUSTER=old/);
     restore(0, /etcd is restored/);
     assert.deepEqual(copiesOf("a", "before-rebuild").sort(), ["original", "saved"]);
+  });
+
+  it("starts each pod with a new annotation, and changes nothing else in its manifest", () => {
+    const path = `a/${pods}/apiserver.yaml`;
+    const original = "metadata:\r\n  annotations:\r\n     critical-pod: ''\r\n  name: master-api\r\n";
+    masters.file(path, original);
+    const values = [1, 2].map(() => {
+      restore(0, /etcd is restored/);
+      const manifest = parse(masters.read(path)) as { metadata: { annotations: Record<string, string> } };
+      assert.equal(masters.read(path).replace(/^.*restarted.*\n/m, ""), original);
+      return manifest.metadata.annotations[restartAnnotation];
+    });
+    assert.equal(new Set([...values, undefined]).size, 3);
   });
 
   const refusals: Record<string, [prepare: () => unknown, message: RegExp]> = {

@@ -145,4 +145,6 @@ test("the backend is described with what chose it, and without credentials", (t)
     / in postgres:\/\/db\/state, from PULUMI_/,
   );
   assert.match(described("postgres://db/state?user=ops@db&password=secret"), / in postgres:\/\/db\/state, from /);
+  assert.match(described("postgres://ops:se?cret@db/state"), / in postgres:\/\/\[masked\], from /);
+  assert.match(described("postgres://ops:secret@db:5432/state"), / in postgres:\/\/db:5432\/state, from /);
 });

@@ -17,6 +17,9 @@ export function maskLine(line: string): string {
     .replace(secretAssignment, "$1[masked]");
 }
 
-/** The query or the user part of a URL can be a credential. */
+/** The query or the user part of a URL can be a credential. A port that is no number is a password, cut at its `?`. */
 export const withoutCredentials = (url: string): string =>
-  url.replace(/\?.*/s, "").replace(/^(?!file:)([^/]*\/\/).*@/s, "$1");
+  url
+    .replace(/\?.*/s, "")
+    .replace(/^(?!file:)([^/]*\/\/).*@/s, "$1")
+    .replace(/^([^/]*\/\/)[^/:[]*:(?!\d+(?:\/|$)).*/s, "$1[masked]");

@@ -1,7 +1,7 @@
 /** Plans and runs a recovery in a session, with any driver. */
 import { collectFitnessForSteps } from "../../providers/actions/fitness/collect.ts";
 import { surveyCluster, surveyPorts } from "../../providers/actions/recovery/collect.ts";
-import { inRow, planRecovery, type RecoveryInput } from "../../providers/actions/recovery/plan.ts";
+import { planRecovery, type RecoveryInput } from "../../providers/actions/recovery/plan.ts";
 import { decideScope, hostsWithPod, type RecoveryScope } from "../../providers/actions/recovery/scope.ts";
 import { clustersToChooseFrom, quorumStatus, type RecoverySurvey } from "../../providers/actions/recovery/survey.ts";
 import { hostsInService, memberDataBackupStep, planBackups } from "../../providers/backup/plan.ts";
@@ -20,7 +20,7 @@ import type { Session, StepContext } from "../../providers/engine/lifecycle/sess
 import { stayingAs } from "../../providers/engine/model/change-hosts.ts";
 import { stayingEtcd } from "../../providers/engine/model/members.ts";
 import { lastRecovery } from "../../providers/engine/model/recovered-cluster.ts";
-import type { Step } from "../../providers/engine/model/step.ts";
+import { type Step, inRow } from "../../providers/engine/model/step.ts";
 import { memberDownRisk, type Change, type Observation } from "../../providers/engine/model/world.ts";
 import { planHash } from "../../providers/engine/pages/plan-hash.ts";
 import { stepLabel } from "../../providers/engine/pages/steps.ts";

@@ -14,7 +14,7 @@ import { stayingAs, stayingMasters } from "../../engine/model/change-hosts.ts";
 import { isIdentifyingName } from "../../engine/model/host-names.ts";
 import { joiningMember } from "../../engine/model/joining.ts";
 import { editOfHostFile, fileEditStep, requireMasterFacts } from "../../engine/model/planner.ts";
-import type { Step } from "../../engine/model/step.ts";
+import { type Step, inRow } from "../../engine/model/step.ts";
 import type { Observation, World } from "../../engine/model/world.ts";
 import { filterKeys, mapValues } from "../../formats/collections.ts";
 import { type EtcdPeer, addInitialMember, confReaders, editConfForJoin, hostOfUrl } from "../../formats/etcd/conf.ts";
@@ -70,8 +70,6 @@ export interface RecoveryInput extends RecoveryScope, Pick<RecoverySurvey, "worl
   readonly data: Pick<MemberDisk, "revision" | "bytes">;
   readonly backup: SourceBackup | undefined;
 }
-
-export const inRow = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
 
 const together = (steps: readonly Step[]): Step[] =>
   steps.map((step, at) => (at === 0 ? step : { ...step, beside: true }));

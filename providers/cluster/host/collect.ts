@@ -23,6 +23,7 @@ import { maxFileBytes, withFramedOutput } from "./framed-output.ts";
 import { type HostsFileFacts, hostsFileScript, parseHostsFileFacts } from "./hosts-file.ts";
 import {
   type FileCopy,
+  copiesQuery,
   copyTextsProbe,
   newestCopiesProbe,
   parseCopyTexts,
@@ -70,24 +71,13 @@ export function probeCopyTexts(
   paths: readonly string[],
   pattern: string,
 ): Promise<CopyTexts | Unknown> {
-  const options = {
-    what: `reading the saved copies (.before-*) of ${truncatedList(paths, 1)}`,
-    deadline: 60,
-    limit: 16 * maxFileBytes,
-  };
   const parse = (stdout: string): CopyTexts => ({ texts: parseCopyTexts(stdout, paths) });
-  return queryOrUnknown(host, copyTextsProbe(paths, pattern), options, parse);
+  return queryOrUnknown(host, copyTextsProbe(paths, pattern), copiesQuery(truncatedList(paths, 1), 16), parse);
 }
 
 export async function probeNewestCopies(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[] | Unknown> {
-  const options = {
-    what: "reading the saved copies (.before-*)",
-    deadline: 60,
-    limit: 8 * maxFileBytes,
-  };
-  const fileCopies = await queryOrUnknown(host, newestCopiesProbe(paths), options, (stdout) =>
-    parseNewestCopies(stdout, paths),
-  );
+  const parse = (stdout: string): FileCopy[] => parseNewestCopies(stdout, paths);
+  const fileCopies = await queryOrUnknown(host, newestCopiesProbe(paths), copiesQuery(truncatedList(paths, 1)), parse);
   return "unknown" in fileCopies ? fileCopies : addRetiredHosts(host, fileCopies);
 }
 

@@ -11,6 +11,7 @@ import { type ScriptRunner, queryHost } from "../../remote/host/host.ts";
 import { expandHome } from "../../remote/machine/home.ts";
 import { envWithoutSecrets, localRunner } from "../../remote/machine/local-host.ts";
 import { maxFileBytes } from "../host/framed-output.ts";
+import { copiesQuery } from "../host/kept-copies.ts";
 import { parseFramedOutput } from "../host/sections.ts";
 import {
   type AnsibleVerdict,
@@ -114,14 +115,8 @@ export async function addGitFacts(facts: InventoryFacts, home = homedir()): Prom
 
 /** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
 export async function readInventoryBackups(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
-  const options = {
-    what: "reading the saved copies of the inventory (.before-*)",
-    deadline: 60,
-    limit: 8 * maxFileBytes,
-  };
-  const read = await queryHost(machine, inventoryCopiesProbe(facts), options, (stdout) =>
-    withInventoryCopies(facts, stdout),
-  );
+  const parse = (stdout: string): InventoryFacts => withInventoryCopies(facts, stdout);
+  const read = await queryHost(machine, inventoryCopiesProbe(facts), copiesQuery("the inventory"), parse);
   return "unreachable" in read ? { ...facts, notChecked: [`its saved copies (${read.unreachable})`] } : read;
 }
 

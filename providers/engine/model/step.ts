@@ -34,6 +34,8 @@ export type Step<Name extends keyof Steps = keyof Steps> = {
   [N in Name]: StepBase & { readonly do: N } & Steps[N];
 }[Name];
 
+export const inRow = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
+
 /** A step and its result, such as the description of a backup. The result is stored in the resource's outputs. */
 export interface StepRecord {
   readonly step: Step;

@@ -20,7 +20,7 @@ import { isNodeRestored } from "../../engine/model/joining.ts";
 import { hasMember, stayingEtcd } from "../../engine/model/members.ts";
 import { requireMasterFacts } from "../../engine/model/planner.ts";
 import { type ResourcePlans, planHostStage } from "../../engine/model/resource-plans.ts";
-import type { RowSummary, Step } from "../../engine/model/step.ts";
+import { type RowSummary, type Step, inRow } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { formatHosts, formatStepHosts } from "../../engine/pages/outline.ts";
 import { hostAndPort } from "../../formats/etcd/conf.ts";
@@ -64,7 +64,7 @@ export function planAddition(world: World, wholeChange: Change, plans: ResourceP
   const change = beforeRetirements(wholeChange);
   const master = { name, derivation, world, change };
   const shared = planHostStage(world, change, plans);
-  const inRow = (line: string): Step[] => shared.filter((step) => step.line === line);
+  const sharedRow = (line: string): Step[] => shared.filter((step) => step.line === line);
   const isFileStep = (step: Step): boolean => step.do === "restore-master" || step.do === "restore-credentials";
   const issue = certificateStep(master);
   const isIssued = facts.certificates.some(
@@ -80,14 +80,14 @@ export function planAddition(world: World, wholeChange: Change, plans: ResourceP
   const rows: Record<string, readonly Step[]> = {
     "copy files": shared.filter(isFileStep).map((step) => asCopyStep(step, derivation)),
     certificates: [...(isIssued ? [] : [issue]), ...(isIssued && isLive ? [] : signerBackups)],
-    "prepare host": inRow("prepare host").filter((step) => !isFileStep(step)),
+    "prepare host": sharedRow("prepare host").filter((step) => !isFileStep(step)),
     "verify TLS": isLive ? [] : [tlsStep(master, issue.orders)],
-    etcd: inRow("etcd"),
-    "start pods": inRow("start pods"),
+    etcd: sharedRow("etcd"),
+    "start pods": sharedRow("start pods"),
     // The Node's annotation marks the host as finished, so the backup comes before it.
-    node: [laterBackup(masterBackupStep(name, world, change)), ...inRow("node")],
+    node: [laterBackup(masterBackupStep(name, world, change)), ...sharedRow("node")],
   };
-  return Object.entries(rows).flatMap(([line, steps]) => steps.map((step) => ({ ...step, line })));
+  return Object.entries(rows).flatMap(([line, steps]) => inRow(line, steps));
 }
 
 const laterBackup = (step: Step<"backup">): Step => ({ ...step, afterHandOver: true });

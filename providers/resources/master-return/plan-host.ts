@@ -28,7 +28,7 @@ import {
   ownMasterConfig,
   withoutLostMember,
 } from "../../engine/model/returns.ts";
-import type { Step } from "../../engine/model/step.ts";
+import { type Step, inRow } from "../../engine/model/step.ts";
 import type { Change, World } from "../../engine/model/world.ts";
 import { pluralize } from "../../engine/pages/layout.ts";
 import { hostApiPort } from "../../formats/addresses.ts";
@@ -58,8 +58,6 @@ declare module "../../engine/model/step.ts" {
   }
 }
 
-const withSummaryLabel = (line: string, steps: readonly Step[]): Step[] => steps.map((step) => ({ ...step, line }));
-
 export function planReturningHost(name: string, master: ReturningMaster, world: World, change: Change): Step[] {
   if (isNodeRestored(name, world, change)) return [];
   const facts = requireMasterFacts(world, name);
@@ -84,7 +82,7 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
   const apiStep = manifestStep(name, apiPod.manifest, hostApiPort(identityOf(name, change)));
   const hasControllers = facts.listeners.some((listener) => listener.port === controllersPod.port);
   return [
-    ...withSummaryLabel("prepare host", [
+    ...inRow("prepare host", [
       ...restoreSteps(name, world, master.machine),
       ...fileSteps,
       ...stopUnusedEtcdSteps(name, facts, world, change),
@@ -92,14 +90,14 @@ export function planReturningHost(name: string, master: ReturningMaster, world: 
       ...startSteps,
       ...disableInPoolsSteps(name, world, change),
     ]),
-    ...withSummaryLabel("etcd", [...removalSteps, ...joinSteps.filter((step) => !preJoinSteps.includes(step))]),
-    ...withSummaryLabel("start pods", [
+    ...inRow("etcd", [...removalSteps, ...joinSteps.filter((step) => !preJoinSteps.includes(step))]),
+    ...inRow("start pods", [
       ...(isDisabled(apiPod.manifest) ? [withNetworkWait(apiStep, sdn)] : facts.readiness.ready ? [] : [apiStep]),
       ...((isDisabled(controllersPod.manifest) || !hasControllers) && !keepsControllersOff(name, world, change)
         ? [manifestStep(name, controllersPod.manifest, controllersPod.port)]
         : []),
     ]),
-    ...withSummaryLabel("node", [restoreNodeStep(name, master, world, change)]),
+    ...inRow("node", [restoreNodeStep(name, master, world, change)]),
   ];
 }
 

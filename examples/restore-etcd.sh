@@ -9,11 +9,13 @@ usage="Usage: restore-etcd.sh --snapshot FILE [--v2 FILE] [--ssh-config FILE] [-
 undo="To undo the restore:
   1. On every master, move apiserver.yaml, controller.yaml and etcd.yaml from
      /etc/origin/node/pods to /etc/origin/node/pods-stopped. Wait until they stop.
+     After a minute, kill what \`ss -ltnp\` still shows on ports 2379, 8444 and the API's.
   2. Give the *.before-rebuild-<time> copies of this restore their names back, after
      moving aside what has those names: member in etcd's data folder, ETCD_WAL_DIR if
      it is set, and /etc/etcd/etcd.conf. A master without such copies is unchanged.
      Delete /root/etcd-rebuild/unfinished if it exists.
-  3. When that is done on every master, move the three manifests back."
+  3. When that is done on every master, move the three manifests back, and restart the
+     node service: origin-node or atomic-openshift-node."
 
 help="$usage
 
@@ -78,7 +80,7 @@ on_master() {
 
   # are_closed PORT|PORT...
   are_closed() { listening=$(ss -ltn) && ! echo "$listening" | grep -E ":($1) "; }
-  is_stopped() { are_closed "2379|2380|$api_port|8444"; }
+  is_stopped() { are_closed "$ports"; }
   is_api_ready() {
     for path in healthz/ready readyz; do
       [ "$(curl -sk --noproxy '*' --max-time 5 "https://127.0.0.1:$api_port/$path")" != ok ] || return 0
@@ -227,7 +229,22 @@ on_master() {
   }
 
   stop_pods() { move_pods "$pods" "$parked" apiserver controller etcd; }
-  await_stop() { retry is_stopped || fail "The control plane still listens on these ports. Check the node service and the container runtime."; }
+
+  # A node service that has not reached an API since it started stops no pod. It sees a moved manifest within 20 s.
+  await_stop() {
+    begun=$(date +%s)
+    retry is_stopped_or_signal || fail "The control plane still listens on these ports. Check the node service and the container runtime."
+  }
+  is_stopped_or_signal() {
+    ! is_stopped || return 0
+    waited=$(($(date +%s) - begun)) signal=TERM
+    [ "$waited" -ge 25 ] || return 1
+    [ "$waited" -lt 55 ] || signal=KILL
+    for pid in $(ss -ltnp | grep -E ":($ports) " | grep -v haproxy | sed -n 's/.*pid=\([0-9]*\).*/\1/p'); do
+      ! grep -qs kubepods "/proc/$pid/cgroup" || kill "-$signal" "$pid"
+    done
+    return 1
+  }
 
   # Renames etcd's data. $work/unfinished has the time of the first attempt, and the paths whose originals are kept.
   set_aside() {
@@ -341,6 +358,7 @@ on_master() {
   built=$data/restore-etcd.tmp
   api_port=$(awk '/^[^ #]/ { inside = /^servingInfo:/ } inside && /^ *bindAddress:/ { sub(/.*:/, ""); print $1 + 0 }' "$config") || :
   api_port=${api_port:-8443}
+  ports="2379|2380|$api_port|8444"
   if [ "$1" != check ]; then
     mkdir -p "$work"
     # A step keeps running when its connection is lost.

@@ -4,7 +4,7 @@ import { renameSync, rmSync } from "node:fs";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { parse } from "yaml";
 import { restartAnnotation } from "../../providers/cluster/master/restart-annotation.ts";
-import { FakeMasters } from "../support/restore-etcd.ts";
+import { FakeMasters, fakeSsh } from "../support/restore-etcd.ts";
 
 describe("examples/restore-etcd.sh", () => {
   let masters: FakeMasters;
@@ -127,6 +127,17 @@ describe("examples/restore-etcd.sh", () => {
     masters.fake("ss", 'echo "LISTEN *:443 *:*"');
     restore(1, /still listens/);
     assert.equal(masters.read("a/data/member/snap/db"), "original");
+  });
+
+  it("signals the pods that the node service does not stop, and no other process", () => {
+    masters.file("a/proc/11/cgroup", "1:name=systemd:/kubepods.slice/pod1\n");
+    masters.file("a/proc/12/cgroup", "1:name=systemd:/system.slice/other.service\n");
+    const kill = masters.file("kill.sh", 'kill() { echo "$*" >>"$ROOT/killed"; }');
+    masters.fake("ssh", `export BASH_ENV='${kill}'\n${fakeSsh}`);
+    const listeners = 'LISTEN *:2379 *:* users:(("etcd",pid=11,fd=5))\nLISTEN *:443 *:* users:(("other",pid=12,fd=5))';
+    masters.fake("ss", `[ -e "$HERE/a/killed" ] || echo '${listeners}'`);
+    restore(0, /etcd is restored/);
+    assert.match(masters.read("a/killed"), /^-[A-Z]+ 11\n$/);
   });
 
   it("renames no data of a member that has started again", () => {

@@ -186,6 +186,8 @@ test("etcd is destroyed on every master, and its restore is interrupted after tw
   savedV2Values = await v2Values("master-0");
   const destroyed = await Promise.all(etcdMasters.map((host) => runScriptOn(host, destroy)));
   for (const { output } of destroyed) assert.equal(output, "destroyed\n");
+  // A kubelet that starts without an API stops no static pod.
+  assertSucceeded(await runScriptOn("master-3", "systemctl restart origin-node"));
   const { code, output } = await restoreEtcd({ interruptAt: `${qualifiedName("master-2")}: joining` });
   assert.equal(code, 1, output);
   assert.match(output, /Error: Interrupted[^]*run the command again/);
@@ -257,7 +259,11 @@ test("… and the stack takes its first backup of the new cluster", async () => 
 /** The first two steps that the script prints under "To undo the restore", for the copies of the last restore. */
 const undoSteps = `set -e; cd /etc/origin/node
   mv pods/apiserver.yaml pods/controller.yaml pods/etcd.yaml pods-stopped/
-  while ss -ltn | grep -qE ':(2379|2380|8443|8444) '; do sleep 1; done
+  listeners() { ss -ltnp | grep -E ':(2379|8443|8444) '; }
+  while listeners; do
+    [ $SECONDS -lt 60 ] || listeners | sed 's/.*pid=\\([0-9]*\\).*/\\1/' | xargs -r kill || :
+    sleep 1
+  done >/dev/null
   for path in /var/lib/etcd/member /etc/etcd/etcd.conf; do
     mv "$path" "$path.undone" && mv "$(ls -d "$path".before-rebuild-* | tail -n 1)" "$path"
   done`;
@@ -270,7 +276,8 @@ test("the printed steps undo a restore, and bring back what it had discarded", a
   assert.match(output, /To undo the restore:[^]*pods-stopped[^]*names back[^]*move the three manifests back/);
   assert.match((await runScriptOn("master-1", marker)).output, /NotFound/);
 
-  for (const script of [undoSteps, "cd /etc/origin/node && mv pods-stopped/*.yaml pods/"])
+  const startAgain = "cd /etc/origin/node && mv pods-stopped/*.yaml pods/ && systemctl restart origin-node";
+  for (const script of [undoSteps, startAgain])
     for (const ran of await Promise.all(etcdMasters.map((host) => runScriptOn(host, script)))) assertSucceeded(ran);
   for (const host of etcdMasters)
     await eventually(`${host} serves the discarded object`, 360, async () => {

@@ -11,7 +11,7 @@ export const restoreEtcdScript = join(import.meta.dirname, "../../examples/resto
 export const fakeSsh = String.raw`while [ "$1" != -- ]; do echo "$1" >>"$HERE/ssh-options"; shift; done
 export ROOT="$HERE/$2"
 [ -d "$ROOT" ] || { echo "ssh: connect to host $2: No route to host" >&2; exit 255; }
-exec bash -c "$(printf %s "$3" | sed -E "s#/(etc/etcd|etc/origin|root/etcd-rebuild)#$ROOT&#g")"`;
+exec bash -c "$(printf %s "$3" | sed -E "s#/(etc/etcd|etc/origin|root/etcd-rebuild|proc/)#$ROOT&#g")"`;
 
 /** The control plane listens while its manifest is there. etcd's answers are files in `$HERE`. */
 const fakes = {

@@ -62,7 +62,8 @@ test("a live host that leads etcd is retired as planned, although the state lack
 
 test("a master's healthy member can be removed on its own, and rejoins as the second member only if that is acknowledged", async () => {
   await makeLeader("master-1");
-  stack.withMember("master-1", false);
+  assert.match(await refusedPreview(stack.withMember("master-1", false)), /acknowledge `one-master`/);
+  stack.acknowledge("below-three-masters", "one-master");
   await underClientLoad("a master's member leaves", ["master-0", "master-1"], async () => {
     await stack.killedBy("EtcdMembership:move-leader:in:kill-engine");
     assertSucceeded(await stack.up());

@@ -38,7 +38,7 @@ before(async () => {
   );
   assert.match(
     (await stack.own("doctor")).output,
-    /Backups need attention.*\n {2}- There is no usable backup set on this/,
+    /Backups need attention \([^)]*\):\n {2}- There is no usable backup set on this/,
   );
   assertSucceeded(await stack.up());
   await createMarker("master-0", "saved");

@@ -26,6 +26,7 @@ export type Rclone = (args: readonly string[], call: RcloneCall) => Promise<stri
 
 /** These limit the memory, and need no permission to create buckets. The user's environment overrides them. */
 const defaults = {
+  GOGC: "25",
   RCLONE_TRANSFERS: "2",
   RCLONE_BUFFER_SIZE: "1M",
   RCLONE_MULTI_THREAD_STREAMS: "0",

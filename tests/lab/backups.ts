@@ -125,9 +125,11 @@ export function backupTests(): void {
       assert.equal((manifest["restore"] as string[]).length, 5);
       const serial = (await first.run("tr -d '\\n' </etc/etcd/ca/serial", quick)).stdout;
       assert.equal((manifest["serials"] as Record<string, string>)["etc/etcd/ca/serial"], serial);
-      const hashes = (manifest["entries"] as { path: string; type: string; sha256?: string }[])
-        .filter((entry) => entry.type === "file" && entry.path.startsWith("etc/"))
-        .map((entry) => `${entry.sha256 ?? ""}  ${entry.path}`)
+      const entries = manifest["entries"] as { path: string; type: string; sha256?: string; target?: string }[];
+      const hashOf = new Map(entries.map(({ path, sha256 }) => [path, sha256]));
+      const hashes = entries
+        .filter(({ type, path }) => (type === "file" || type === "link") && path.startsWith("etc/"))
+        .map(({ path, target = path }) => `${hashOf.get(target) ?? ""}  ${path}`)
         .sort();
       const asked =
         "cd / && find etc/origin etc/sysconfig etc/etcd etc/dnsmasq.d etc/dnsmasq.conf etc/cni etc/pki/ca-trust/source/anchors etc/systemd/system/origin-node.service etc/profile.d/etcdctl.sh -type f -exec sha256sum {} +";

@@ -146,7 +146,7 @@ test("too few masters, an invalid haproxy.cfg and an unparsable inventory are re
   }
 });
 
-test("a declared host that is not a master is refused", async () => {
+test("a declared host that runs neither a master nor a node is not built into a master without its id", async () => {
   await withStackConfig(
     (text) =>
       text
@@ -157,8 +157,7 @@ test("a declared host that is not a master is refused", async () => {
         ),
     () =>
       refused(
-        /node-0\.example\.com has no master-config\.yaml\.[^]*If node-0\.example\.com is an OpenShift 3\.11 master, .* Otherwise, correct the entry/,
-        /node-0\.example\.com has no Node object[^]*Finish installing node-0\.example\.com as a master, and check that `oc get nodes` lists it/,
+        /node-0\.example\.com is an empty machine[^]*gets the cluster's private keys[^]*`machine-changed:node-0\.example\.com:/,
       ),
   );
 });

@@ -71,13 +71,13 @@ export function probeCopyTexts(
   paths: readonly string[],
   pattern: string,
 ): Promise<CopyTexts | Unknown> {
-  const parse = (stdout: string): CopyTexts => ({ texts: parseCopyTexts(stdout, paths) });
-  return queryOrUnknown(host, copyTextsProbe(paths, pattern), copiesQuery(truncatedList(paths, 1), 16), parse);
+  const query = copiesQuery(`(.before-*) of ${truncatedList(paths, 1)}`, 16);
+  return queryOrUnknown(host, copyTextsProbe(paths, pattern), query, (out) => ({ texts: parseCopyTexts(out, paths) }));
 }
 
 export async function probeNewestCopies(host: RemoteHost, paths: readonly string[]): Promise<FileCopy[] | Unknown> {
   const parse = (stdout: string): FileCopy[] => parseNewestCopies(stdout, paths);
-  const fileCopies = await queryOrUnknown(host, newestCopiesProbe(paths), copiesQuery(truncatedList(paths, 1)), parse);
+  const fileCopies = await queryOrUnknown(host, newestCopiesProbe(paths), copiesQuery(), parse);
   return "unknown" in fileCopies ? fileCopies : addRetiredHosts(host, fileCopies);
 }
 

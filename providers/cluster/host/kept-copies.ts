@@ -5,8 +5,8 @@ import { sh } from "../../formats/text/quote.ts";
 import { maxFileBytes, withFramedOutput } from "./framed-output.ts";
 import { parseFramedOutput } from "./sections.ts";
 
-export const copiesQuery = (of: string, files = 8) =>
-  ({ what: `reading the saved copies (.before-*) of ${of}`, deadline: 60, limit: files * maxFileBytes }) as const;
+export const copiesQuery = (which = "(.before-*)", files = 8) =>
+  ({ what: `reading the saved copies ${which}`, deadline: 60, limit: files * maxFileBytes }) as const;
 
 /** Extracts the run id from a copy's file name. Returns undefined if this program did not make the copy. */
 export const runIdOfCopy = ({ path }: Pick<FileCopy, "path">): string | undefined =>

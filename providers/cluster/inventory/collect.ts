@@ -116,7 +116,12 @@ export async function addGitFacts(facts: InventoryFacts, home = homedir()): Prom
 /** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
 export async function readInventoryBackups(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
   const parse = (stdout: string): InventoryFacts => withInventoryCopies(facts, stdout);
-  const read = await queryHost(machine, inventoryCopiesProbe(facts), copiesQuery("the inventory"), parse);
+  const read = await queryHost(
+    machine,
+    inventoryCopiesProbe(facts),
+    copiesQuery("of the inventory (.before-*)"),
+    parse,
+  );
   return "unreachable" in read ? { ...facts, notChecked: [`its saved copies (${read.unreachable})`] } : read;
 }
 

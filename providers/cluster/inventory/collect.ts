@@ -115,13 +115,8 @@ export async function addGitFacts(facts: InventoryFacts, home = homedir()): Prom
 
 /** Adds the content of the inventory's `.before-*` copies to the facts, if they can be read. Never throws. */
 export async function readInventoryBackups(machine: ScriptRunner, facts: InventoryFacts): Promise<InventoryFacts> {
-  const parse = (stdout: string): InventoryFacts => withInventoryCopies(facts, stdout);
-  const read = await queryHost(
-    machine,
-    inventoryCopiesProbe(facts),
-    copiesQuery("of the inventory (.before-*)"),
-    parse,
-  );
+  const query = copiesQuery("of the inventory (.before-*)");
+  const read = await queryHost(machine, inventoryCopiesProbe(facts), query, (out) => withInventoryCopies(facts, out));
   return "unreachable" in read ? { ...facts, notChecked: [`its saved copies (${read.unreachable})`] } : read;
 }
 

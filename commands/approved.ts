@@ -1,7 +1,5 @@
 /** Implements `up --approved`, which applies exactly the approved plan or changes nothing. */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
 import { planFileVariable, refuseUnplanned, previewedPlanSchema } from "../providers/engine/lifecycle/approval.ts";
 import { type PlanDocument, planSchema } from "../providers/engine/pages/document.ts";
 import { PulumiArgs } from "../providers/formats/pulumi-args.ts";
@@ -10,6 +8,7 @@ import { Refusal } from "../providers/formats/text/refusal.ts";
 import { errorCode } from "../providers/remote/host/errors.ts";
 import { approvedPlanEnvVar } from "../providers/remote/record/origin.ts";
 import { takeOption } from "./pulumi-args.ts";
+import { sharedFile } from "./shared-file.ts";
 
 /** Splits the value of `--approved` from the other arguments. Throws a Refusal if the preview would be skipped. */
 export function parseApprovedOption(
@@ -56,13 +55,9 @@ export async function upApproved(
 }
 
 /** Calls `work` with a temporary path to which a preview can write its plan, and deletes the file afterwards. */
-export async function withPlanFile<T>(work: (path: string) => Promise<T>): Promise<T> {
-  const folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
-  try {
-    return await work(join(folder, "plan.json"));
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+export function withPlanFile<T>(work: (path: string) => Promise<T>): Promise<T> {
+  const { path, remove } = sharedFile("plan.json");
+  return Promise.resolve(path).then(work).finally(remove);
 }
 
 const maxDifferences = 20;

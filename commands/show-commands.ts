@@ -1,9 +1,8 @@
 /** Implements `--show-commands`. Pulumi holds back what its providers print, so the commands travel through a file. */
-import { mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { openSync, readFileSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
 import { commandLogVariable } from "../providers/remote/ssh/command-log.ts";
+import { sharedFile } from "./shared-file.ts";
 
 const toStderr = (text: string): void => void process.stderr.write(text);
 let output = toStderr;
@@ -18,8 +17,8 @@ export function printCommandsWith(display = toStderr): void {
 
 /** Prints the remote commands of this process and its children, until this process exits. */
 export function showCommands(): void {
-  const folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
-  const path = (process.env[commandLogVariable] = join(folder, "commands.log"));
+  const { path, remove } = sharedFile("commands.log");
+  process.env[commandLogVariable] = path;
   const [descriptor, decoder] = [openSync(path, "a+", 0o600), new StringDecoder()];
   const printNew = (): void => {
     const text = decoder.write(readFileSync(descriptor));
@@ -27,8 +26,5 @@ export function showCommands(): void {
   };
   isShowing = true;
   setInterval(printNew, 100).unref();
-  process.once("exit", () => {
-    printNew();
-    rmSync(folder, { recursive: true, force: true });
-  });
+  process.once("exit", printNew).once("exit", remove);
 }

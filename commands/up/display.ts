@@ -1,7 +1,5 @@
 /** Shows the progress of a run of pulumi, from the events that its providers send. */
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { styleText } from "node:util";
 import { type TimedProgressEvent, progressFileVariable } from "../../providers/engine/lifecycle/progress-events.ts";
 import { formatDuration } from "../../providers/formats/text/duration.ts";
@@ -9,6 +7,7 @@ import { tryOrUndefined } from "../../providers/formats/text/explained-error.ts"
 import { pulumiCli } from "../../providers/formats/text/own-command.ts";
 import { escapeAsOneLine } from "../../providers/formats/text/quote.ts";
 import type { Screen } from "../../tools/progress.ts";
+import { sharedFile } from "../shared-file.ts";
 import { printCommandsWith } from "../show-commands.ts";
 import { PlanRows, type RowState, type ScreenLine } from "./rows.ts";
 
@@ -34,9 +33,8 @@ export class ProgressDisplay {
   readonly #isLive: boolean;
   readonly #hasColours: boolean;
   readonly rows = new PlanRows();
-  readonly #folder = mkdtempSync(join(tmpdir(), "openshift-masters-"));
-  readonly #file = join(this.#folder, "progress.jsonl");
-  readonly #descriptor = openSync(this.#file, "a+", 0o600);
+  readonly #file = sharedFile("progress.jsonl");
+  readonly #descriptor = openSync(this.#file.path, "a+", 0o600);
   readonly #timer = setInterval(() => this.#draw(), redrawMs);
   readonly #startedAt = Date.now();
   #unread = Buffer.alloc(0);
@@ -47,14 +45,14 @@ export class ProgressDisplay {
 
   constructor(screen: Screen & { readonly rows?: number }, isLive = isWatched(screen), hasColours = true) {
     [this.#screen, this.#isLive, this.#hasColours] = [screen, isLive, isLive && hasColours && !process.env["NO_COLOR"]];
-    process.once("exit", this.#removeFile);
+    process.once("exit", this.#file.remove);
     // The commands belong on stderr, so they pass through here only if they would disturb the redrawn rows.
     if (isLive && process.stderr.isTTY) printCommandsWith((text) => this.#replaceWith([], text));
   }
 
   /** The variables with which pulumi must be started. */
   get environment(): Record<string, string> {
-    return { [progressFileVariable]: this.#file };
+    return { [progressFileVariable]: this.#file.path };
   }
 
   get hasBegun(): boolean {
@@ -81,11 +79,9 @@ export class ProgressDisplay {
     const lines = this.#isLive ? this.rows.rowLines(this.#width, Date.now()) : this.rows.newLogLines(Date.now());
     this.#replaceWith([], this.rows.hasStarted ? `${this.#render(lines)}\n` : "");
     closeSync(this.#descriptor);
-    process.removeListener("exit", this.#removeFile);
-    this.#removeFile();
+    process.removeListener("exit", this.#file.remove);
+    this.#file.remove();
   }
-
-  readonly #removeFile = (): void => rmSync(this.#folder, { recursive: true, force: true });
 
   /** One column stays free, because some terminals wrap a full line. */
   get #width(): number {

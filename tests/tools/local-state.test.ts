@@ -144,7 +144,7 @@ test("the backend is described with what chose it, and without credentials", (t)
     described("postgres://ops:se/c@ret@db/state?password=secret"),
     / in postgres:\/\/db\/state, from PULUMI_/,
   );
-  assert.match(described("postgres://db/state?user=ops@db&password=secret"), / in postgres:\/\/db\/state, from /);
-  assert.match(described("postgres://ops:se?cret@db/state"), / in postgres:\/\/\[masked\], from /);
+  for (const rest of ["db/state?user=ops@db&password=secret", "ops:se?cret@db", "ops:123?x@db", "ops:1/a@b?c@db"])
+    assert.match(described(`postgres://${rest}`), / in postgres:\/\/\[masked\], from /);
   assert.match(described("postgres://ops:secret@db:5432/state"), / in postgres:\/\/db:5432\/state, from /);
 });

@@ -17,9 +17,8 @@ export function maskLine(line: string): string {
     .replace(secretAssignment, "$1[masked]");
 }
 
-/** The query or the user part of a URL can be a credential. A port that is no number is a password, cut at its `?`. */
+/** The query or the user part of a URL can be a credential. If an `@` follows a `?`, any part may be a password. */
 export const withoutCredentials = (url: string): string =>
   url
-    .replace(/\?.*/s, "")
-    .replace(/^(?!file:)([^/]*\/\/).*@/s, "$1")
-    .replace(/^([^/]*\/\/)[^/:[]*:(?!\d+(?:\/|$)).*/s, "$1[masked]");
+    .replace(/^(?!file:)([^/]*\/\/).*@/s, (all, start: string) => start + (all.includes("?") ? "[masked]?" : ""))
+    .replace(/\?.*/s, "");

@@ -3,7 +3,7 @@ import { masterPaths } from "../../cluster/paths.ts";
 import { rejoiningMasters, returningHosts, stayingAs } from "../../engine/model/change-hosts.ts";
 import { isCutOff, lastRecovery, recoveryOfData } from "../../engine/model/recovered-cluster.ts";
 import { afterReturn } from "../../engine/model/returns.ts";
-import type { Step } from "../../engine/model/step.ts";
+import { type Step, inRow } from "../../engine/model/step.ts";
 import type { Planner, World } from "../../engine/model/world.ts";
 import { filterKeys } from "../../formats/collections.ts";
 import { ifReachable } from "../../formats/facts.ts";
@@ -36,5 +36,4 @@ export const planRecordCopies: Planner = (world, change) =>
     .filter((host) => !rejoiningMasters(change).includes(host))
     .filter((host) => returningHosts(change)[host]?.roles.includes("etcd") !== true)
     .filter((host) => host in returningHosts(change) || !isCutOff(host, world))
-    .flatMap((host) => copyRecordSteps(host, world, false))
-    .map((step) => ({ ...step, line: "recovery" }));
+    .flatMap((host) => inRow("recovery", copyRecordSteps(host, world, false)));

@@ -146,20 +146,34 @@ test("too few masters, an invalid haproxy.cfg and an unparsable inventory are re
   }
 });
 
+const nodeAsMaster = (text: string): string =>
+  text
+    .replace(/^ {4}node-0.*\n/m, "")
+    .replace(
+      /^ {4}master-2/m,
+      "    master-3.example.com: { address: 192.168.55.21 }\n    node-0.example.com: { address: 192.168.55.31 }\n    master-2",
+    );
+
 test("a declared host that runs neither a master nor a node is not built into a master without its id", async () => {
-  await withStackConfig(
-    (text) =>
-      text
-        .replace(/^ {4}node-0.*\n/m, "")
-        .replace(
-          /^ {4}master-2/m,
-          "    master-3.example.com: { address: 192.168.55.21 }\n    node-0.example.com: { address: 192.168.55.31 }\n    master-2",
-        ),
-    () =>
-      refused(
-        /node-0\.example\.com is an empty machine[^]*gets the cluster's private keys[^]*`machine-changed:node-0\.example\.com:/,
-      ),
+  await withStackConfig(nodeAsMaster, () =>
+    refused(
+      /node-0\.example\.com is an empty machine[^]*gets the cluster's private keys[^]*`machine-changed:node-0\.example\.com:/,
+    ),
   );
+});
+
+test("a declared host that runs a node service, but no master, is refused", async () => {
+  inside("node-0", "systemd-run --unit atomic-openshift-node sleep infinity");
+  try {
+    await withStackConfig(nodeAsMaster, () =>
+      refused(
+        /node-0\.example\.com has no master-config\.yaml\.[^]*If node-0\.example\.com is an OpenShift 3\.11 master, .* Otherwise, correct the entry/,
+        /node-0\.example\.com has no Node object[^]*Finish installing node-0\.example\.com as a master/,
+      ),
+    );
+  } finally {
+    inside("node-0", "systemctl stop atomic-openshift-node");
+  }
 });
 
 test("the CA holder cannot leave while there are two different etcd CAs", async () => {

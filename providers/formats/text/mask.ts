@@ -18,7 +18,7 @@ export function maskLine(line: string): string {
 }
 
 /** The query or the user part of a URL can be a credential. If an `@` follows a `?`, any part may be a password. */
-export const withoutCredentials = (url: string): string =>
-  url
-    .replace(/^(?!file:)([^/]*\/\/).*@/s, (all, start: string) => start + (all.includes("?") ? "[masked]?" : ""))
-    .replace(/\?.*/s, "");
+export function withoutCredentials(url: string): string {
+  const [upToHost = "", scheme = ""] = /^(?!file:)([^/]*\/\/).*@/s.exec(url) ?? [];
+  return scheme + (upToHost.includes("?") ? "[masked]" : url.slice(upToHost.length).replace(/\?.*/s, ""));
+}

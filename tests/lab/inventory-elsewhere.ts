@@ -61,7 +61,7 @@ export async function assertRemoteInventoryIsRepaired(): Promise<void> {
   stack.edit((text) => text.replace('stamp: "lab"', 'stamp: "lab-2"'));
   const shown = await stack.preview();
   assert.equal(shown.code, 0, shown.output.slice(-4000));
-  assert.match(shown.output, /\+ +master-1\.example\.com: \{ etcd_note: "a # 1" \} # 1/);
+  assert.match(shown.output, /\+ +master-1\.example\.com: \{ etcd_note: \[masked\] \} #\[masked\]/);
   assert.equal(await get(yaml), without(etcdText));
 
   const ran = await stack.up();

@@ -157,7 +157,8 @@ async function countLiveKeys(
 ): Promise<number | undefined> {
   const what = `counting etcd's keys at revision ${revision}`;
   const args = ["get", "", "--prefix", `--rev=${revision}`, "--keys-only", "--limit=1", "-w", "json"];
-  const command = etcdctlCommand(options.via, 3, args, options);
+  // Right after a large snapshot was written, etcd can need longer than etcdctl's default of 5 s.
+  const command = etcdctlCommand(options.via, 3, [...args, "--command-timeout=55s"], options);
   const { code, stdout, stderr } = await host.ask(command, { what, deadline: 60, ok: "any" });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;
   if (code === 0) return parseHostOutput(host, what, () => parseKeyCount(stdout)).count;

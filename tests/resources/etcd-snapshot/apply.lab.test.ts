@@ -32,12 +32,14 @@ const skip = hasEtcdPrograms ? false : "there is no etcd here (apt-get install e
 const folder = mkdtempSync(join(tmpdir(), "snapshot-"));
 const programFolder = join(folder, "bin");
 const compactions = join(folder, "compactions");
+const stall = join(folder, "stall");
 
-/** An etcdctl wrapper that uses only the live endpoint, without TLS. It can compact etcd before keys are counted. */
+/** An etcdctl wrapper that uses only the live endpoint, without TLS. It can compact or stall etcd before a key count. */
 const compactingEtcdctl = (live: Etcd): string => `#!/bin/sh
 while :; do case $1 in --cert|--key|--cacert|--endpoints) shift 2 ;; *) break ;; esac; done
 e() { ( cd ${live.folder} && exec /usr/bin/etcdctl --endpoints unix://c:0 "$@" ); }
 case "$*" in *" --rev="*)
+  if rm ${stall} 2>/dev/null; then kill -STOP ${live.pid}; { sleep 7; kill -CONT ${live.pid}; } >/dev/null 2>&1 & fi
   if [ -s ${compactions} ]; then
     sed -i 1d ${compactions}
     e put /registry/k0 again >/dev/null
@@ -217,6 +219,12 @@ describe("a snapshot", { skip }, () => {
     assert.deepEqual(record.rehearsal, { rehearsed: false, why: "backup.rehearsal is false" });
     assert.match(readFileSync(manifestPath(record.archive), "utf8"), /"why":"backup\.rehearsal is false"/);
     assert.match(lines.join("\n"), /SKIPPED the test restore of the snapshot: backup\.rehearsal is false/);
+  });
+
+  test("is verified although etcd stalls for longer than etcdctl's default timeout of 5 s", async () => {
+    writeFileSync(stall, "");
+    const record = await takeSnapshot(host, order("stalled", { rehearsal: "nowhere" }));
+    assert.deepEqual([record.liveKeys, existsSync(stall)], [8, false]);
   });
 
   test("whose revision was compacted before it was counted is taken again, once", async () => {

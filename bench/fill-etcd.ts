@@ -1,9 +1,10 @@
 /** Gives the lab's etcd a large database. */
+import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { everyHost } from "../lab/cluster.ts";
 import { connectToEtcd, putKey } from "../lab/etcd-grpc.ts";
-import { parseEndpointStatus } from "../providers/formats/etcd/etcdctl-output.ts";
-import { labEtcdctl, restartEtcd, runScriptOn } from "../tests/lab/stack.ts";
+import { type EndpointStatus, parseEndpointStatus } from "../providers/formats/etcd/etcdctl-output.ts";
+import { assertSucceeded, labEtcdctl, restartEtcd, runScriptOn } from "../tests/lab/stack.ts";
 
 /** The number of concurrent clients that fill the lab's etcd with data. */
 const clients = 32;
@@ -20,7 +21,7 @@ export async function fillEtcd(masters: number, megabytes: number): Promise<void
   const session = connectToEtcd(everyHost["master-0"] ?? "");
   try {
     let next = 0;
-    while ((await sizeOf("master-0")) < megabytes * 1e6) {
+    while ((await etcdStatus()).dbSize < megabytes * 1e6) {
       const until = next + keysPerBatch;
       const client = async () => {
         while (next < until) {
@@ -33,10 +34,15 @@ export async function fillEtcd(masters: number, megabytes: number): Promise<void
   } finally {
     session.destroy();
   }
+  // 3.11 renews a watch after 5 to 10 minutes, from its last revision. Without a compaction, etcd would then read all
+  // of these writes while it holds its lock, which can take long enough to fail its liveness probe.
+  const { revision } = await etcdStatus();
+  assertSucceeded(await labEtcdctl("master-0", `--command-timeout 5m compaction --physical ${revision}`));
 }
 
-async function sizeOf(host: string): Promise<number> {
-  const { output } = await labEtcdctl(host, "endpoint status -w json");
+async function etcdStatus(): Promise<EndpointStatus> {
+  const { output } = await labEtcdctl("master-0", "endpoint status -w json");
   const [status] = parseEndpointStatus(output);
-  return status?.dbSize ?? 0;
+  assert.ok(status, output);
+  return status;
 }

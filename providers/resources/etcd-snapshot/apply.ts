@@ -157,7 +157,7 @@ async function countLiveKeys(
 ): Promise<number | undefined> {
   const what = `counting etcd's keys at revision ${revision}`;
   const args = ["get", "", "--prefix", `--rev=${revision}`, "--keys-only", "--limit=1", "-w", "json"];
-  // Right after a large snapshot was written, etcd can need longer than etcdctl's default of 5 s.
+  // A busy etcd can need longer than etcdctl's default of 5 s.
   const command = etcdctlCommand(options.via, 3, [...args, "--command-timeout=55s"], options);
   const { code, stdout, stderr } = await host.ask(command, { what, deadline: 60, ok: "any" });
   if (/revision has been compacted/.test(`${stdout}${stderr}`)) return undefined;

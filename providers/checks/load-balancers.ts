@@ -176,7 +176,7 @@ function checkLoadBalancer(
         {
           summary: `The load balancer ${name} reports a remaining master as DOWN.`,
           details: `The haproxy server ${row.backend}/${row.server} has the status ${row.status}.`,
-          fix: `Check that ${name} can reach the API server of the master behind ${row.server}. Try again when haproxy shows ${row.server} as UP.`,
+          fix: `Check that ${name} can reach the API server of the master behind ${row.server}. Try again when haproxy shows ${row.server} as UP. If that master is still to be built, delete its server line and reload haproxy instead. The run adds the line when the master is ready.`,
         },
         { about: `${name} ${row.backend}/${row.server}` },
       ),

@@ -6,7 +6,15 @@ import { mapValues } from "../../providers/formats/collections.ts";
 import { hostsFilePath } from "../../providers/formats/hosts-file.ts";
 import { smallClusterRisks } from "../../simulator/config.ts";
 import type { Cluster } from "../../simulator/model/cluster.ts";
-import { addMaster, installCluster, reinstall, serialPaths, site } from "../../simulator/model/install.ts";
+import {
+  addMaster,
+  addServerLines,
+  editHaproxies,
+  installCluster,
+  reinstall,
+  serialPaths,
+  site,
+} from "../../simulator/model/install.ts";
 import { textOf } from "../../simulator/model/machine.ts";
 import { makeSick } from "../../simulator/model/sickness.ts";
 import { failAt, killAt } from "../harness/interruption.ts";
@@ -74,6 +82,15 @@ describe("a new entry for an empty machine", () => {
   it("is refused until the machine is confirmed", async () => {
     const stack = (await adding()).acknowledge();
     assert.match(await refusalOfUp(stack), /machine-changed:master-3\.example\.com:/);
+  });
+
+  it("is refused while haproxy already lists the machine, and built once that line is deleted", async () => {
+    const stack = await adding();
+    addServerLines(stack.cluster, site.master(3));
+    assert.match(await refusalOfUp(stack), /master3 has the status DOWN.*delete its server line and reload haproxy/s);
+    editHaproxies(stack.cluster, (text) => text.replace(/.* master3 .*\n/, ""));
+    await quickUp(stack);
+    await assertMasters(stack, [m0, m1, m2, m3]);
   });
 
   it("gets one error while the machine is unreachable, and none about what the cluster lacks of it", async () => {

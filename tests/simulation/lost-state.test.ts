@@ -45,8 +45,9 @@ for (const [name, { before, request }] of Object.entries(requestedOperations))
       await quickUp(killed, killAt(steps.indexOf(step), "within"));
       for (const state of states) {
         const stack = killed.copy().restoreState(state);
-        // Without a state, a new master's server lines must be added manually, as the refusals say.
-        if (/addition|move/.test(name) && state === undefined) addServerLines(stack.cluster, site.master(8));
+        // Without a state, a new master that has a Node is restored. The refusals then ask to add its server lines.
+        const hasNode = /addition|move/.test(name) && stack.cluster.findNode(masterName(8)) !== undefined;
+        if (hasNode && state === undefined) addServerLines(stack.cluster, site.master(8));
         // Only the state shows that a machine is half set up, so the manual says to install it again.
         if (name === "a replacement" && (await stack.preflight()).refusal !== "") request(stack, 1);
         else if (await needsManualWork(stack, accepted)) continue;

@@ -266,7 +266,7 @@ describe("each single problem causes one refusal when one of four masters is ret
       lb(({ stats }) => ({
         stats: (stats ?? []).map((row) => (row.server === "master1" ? { ...row, status: "DOWN 1/2" } : row)),
       })),
-      /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN 1\/2\. .* Try again when haproxy shows master1 as UP\. If that/,
+      /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN 1\/2\. .* Try again when haproxy shows master1 as UP\. If that master is still to be built, delete its server line and reload haproxy instead\. The run adds the line when the master is ready\.$/,
     ],
     [
       "a pool with only the leaving master",
@@ -1002,7 +1002,7 @@ describe("only problems that may clear by themselves are temporary refusals", ()
   const unknown = withCluster(world, { nodes: [], pods: {}, unknown: ["nodes: timeout", "endpoints: timeout"] });
   const sentences = {
     slow: /^The API server on master-1\.example\.com is not ready\. .* failed at \/readyz: HTTP 500\. .* Read the log /,
-    down: /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN\. .* Try again when haproxy shows master1 as UP\. If that/,
+    down: /^The load balancer lb-0\.example\.com reports a remaining master as DOWN\. .* atomic-openshift-api\/master1 has the status DOWN\. .* Try again when haproxy shows master1 as UP\. If that master is still to be built, delete its server line and reload haproxy instead\. The run adds the line when the master is ready\.$/,
     silent: /^Could not query the cluster\. .*:\n- connection refused\n/,
   };
   const cases: [what: string, world: World, ...sentences: RegExp[]][] = [
